@@ -26,9 +26,7 @@ pub(super) fn ask(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
     let question = match (&confirmation.shown, &confirmation.meaning) {
         (Phrase::Yes, _) => YES_OR_NO.to_owned(),
         (Phrase::Exactly(text), None) => format!("Type \"{text}\" to apply this plan: "),
-        (Phrase::Exactly(text), Some(meaning)) => {
-            format!("Type \"{text}\" ({meaning}) to apply this plan: ")
-        }
+        (Phrase::Exactly(text), Some(meaning)) => format!("Type \"{text}\" ({meaning}) to apply this plan: "),
     };
     let warning = review.warning().map(|warning| danger(warning).to_string());
     let question = output::lines(warning.into_iter().chain([question]));
@@ -36,10 +34,7 @@ pub(super) fn ask(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
 }
 
 pub(super) fn ask_for_any(question: &str, phrases: &[&str]) -> Result<(), OpError> {
-    typed(question, |typed| {
-        let accepts = |phrase: &&str| Phrase::Exactly((*phrase).to_owned()).accepts(typed);
-        phrases.iter().any(accepts)
-    })
+    typed(question, |typed| phrases.iter().any(|phrase| Phrase::Exactly((*phrase).to_owned()).accepts(typed)))
 }
 
 fn typed(question: &str, accepts: impl FnOnce(&str) -> bool) -> Result<(), OpError> {

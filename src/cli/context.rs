@@ -17,10 +17,6 @@ use crate::terms::{CommandLine, GlobalOptions};
 impl Context {
     /// Builds the context from the settings files, the environment, the global options and the command's own `flags`.
     /// It also sets two limits for the whole process: a demo stays in its folder, and a read-only run changes nothing.
-    ///
-    /// # Errors
-    ///
-    /// A settings file or a value cannot be used.
     pub(crate) fn read(global: &GlobalArgs, flags: SettingFlags) -> Result<Self, OpError> {
         let mut switches = flags.switches;
         for (on, name) in

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use nix::sys::signal::{SigSet, Signal};
 
-/// A flag that a stop signal sets.
 #[derive(Debug, Clone, Default)]
 pub(super) struct StopSignal(Arc<AtomicBool>);
 
@@ -15,9 +14,7 @@ impl StopSignal {
     /// A lost terminal (SIGHUP) still ends this process, and the job keeps running.
     pub(super) fn on_signals() -> Self {
         let this = Self::default();
-        let mut signals = SigSet::empty();
-        signals.add(Signal::SIGINT);
-        signals.add(Signal::SIGTERM);
+        let signals = SigSet::from_iter([Signal::SIGINT, Signal::SIGTERM]);
         if signals.thread_block().is_ok() {
             let flag = Arc::clone(&this.0);
             std::thread::spawn(move || {

@@ -13,7 +13,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use super::error::{DiskAction, DiskError};
 use super::links::path_of;
 use super::listing::file_stat;
-use super::open_files::deleted;
+use super::open_files::{deleted, descriptors};
 use super::storage::{DiskEntryKind, FileStat, ListedEntry, ReadAt, RealStorage, Storage};
 use super::{DiskView, files};
 use crate::format::file_name::{
@@ -70,8 +70,7 @@ impl DeletedSegment {
             (!is_restored && is_for_reading(&descriptor) && descriptor.read_link().ok()? == link)
                 .then_some(Self { descriptor: Some(descriptor), ..found })
         };
-        let descriptors = process.join("fd").read_dir().into_iter().flatten().flatten();
-        let by_path: BTreeMap<_, _> = descriptors
+        let by_path: BTreeMap<_, _> = descriptors(&process)
             .filter_map(|descriptor| segment(descriptor.path()))
             .map(|segment| (segment.last_path(), segment))
             .collect();

@@ -6,28 +6,21 @@ use std::path::{Path, PathBuf};
 
 use crate::terms::{FileError, IoFailure, Position};
 
-/// The file operation that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DiskAction {
     List,
     /// Reading a file's metadata.
     Stat,
     Open,
-    /// Reading a file's contents.
     Read,
-    /// Writing a file's contents.
     Write,
-    /// Creating a file or a dir.
     Create,
-    /// Copying a file or a part of it.
     Copy,
     /// Truncating or extending a file.
     SetLen,
-    /// Renaming a file or a directory.
     Rename,
     /// Making a hard link.
     Link,
-    /// Removing a file or a directory.
     Remove,
     /// Flushing to stable storage.
     Sync,
@@ -35,7 +28,6 @@ pub enum DiskAction {
     SetOwner,
     /// Setting the modification time.
     SetTime,
-    /// Acquiring or querying a file lock.
     Lock,
 }
 
@@ -63,20 +55,17 @@ impl fmt::Display for DiskAction {
 
 /// A failed system call, with its path and position.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot {action} {}{}", path.display(), At(*position))]
+#[error("cannot {action} {}{}", path.display(), position.map_or_default(|at| format!(" at byte {at}")))]
 pub struct DiskError {
     pub action: DiskAction,
-    /// The file or directory that the operation was on.
     pub path: PathBuf,
     /// The byte position of a failed read or write, if known.
     pub position: Option<Position>,
-    /// The error from the operating system.
     #[source]
     pub source: io::Error,
 }
 
 impl DiskError {
-    /// Returns the error of `action` on `path`.
     pub fn new(action: DiskAction, path: &Path, source: io::Error) -> Self {
         Self { action, path: path.to_owned(), position: None, source }
     }
@@ -86,7 +75,6 @@ impl DiskError {
         move |source| Self::new(action, path, source)
     }
 
-    /// Adds the byte position to the error.
     #[must_use]
     pub fn at(mut self, position: u64) -> Self {
         self.position = Some(Position(position));
@@ -124,14 +112,11 @@ impl DiskError {
     }
 }
 
-struct At(Option<Position>);
-
-impl fmt::Display for At {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Some(position) => write!(f, " at byte {position}"),
-            None => Ok(()),
-        }
+/// Turns the error of a missing file or directory into `None`.
+pub(crate) fn if_exists<T>(result: Result<T, DiskError>) -> Result<Option<T>, DiskError> {
+    match result {
+        Err(error) if error.is_not_found() => Ok(None),
+        result => result.map(Some),
     }
 }
 

@@ -124,7 +124,6 @@ pub(crate) fn check_access(path: &Path, wanted: Access) -> io::Result<()> {
     place.run(|| Ok(rustix::fs::accessat(place.dir(), &place.name, wanted, flags)?))
 }
 
-/// Creates or overwrites a file.
 pub(crate) fn write(path: &Path, bytes: impl AsRef<[u8]>) -> io::Result<()> {
     create(path, SHARED)?.write_all(bytes.as_ref())
 }

@@ -366,7 +366,6 @@ struct Wait {
     switches: String,
 }
 
-/// Starts the watchdog, unless it is running.
 fn start_watchdog() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| drop(spawn_without_signals("krescue-watch", run_watchdog)));

@@ -35,7 +35,6 @@ const MAX_READS: usize = 4;
 /// From this many subdirectories on, they are inspected in parallel. File systems spread their inodes over the disk.
 const MANY_DIRS: usize = 32;
 
-/// The result of reading a directory once.
 struct Listing {
     entries: Vec<ListedEntry>,
     skipped: Vec<String>,
@@ -142,7 +141,6 @@ fn stat_in(dir: &OwnedFd, name: &CStr) -> Result<Stat, Errno> {
     })
 }
 
-/// Converts the kernel's `stat` structure.
 pub(super) fn file_stat(stat: &Stat) -> FileStat {
     // The widths and signs of these fields differ between architectures.
     fn fit<T: Default>(number: impl TryInto<T>) -> T {

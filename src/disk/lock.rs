@@ -11,11 +11,11 @@ use nix::libc;
 use super::error::{DiskAction, DiskError};
 use super::files;
 use super::hang::{Care, guarded};
+use super::mounts::identity;
 use super::ownership::NewOwner;
 use super::session::check_writable;
 use super::storage::Storage;
 
-/// The lock file's name in a log dir.
 pub(crate) const LOCK_FILE: &str = ".lock";
 
 /// Whether a process holds the lock of a log dir.
@@ -23,14 +23,12 @@ pub(crate) const LOCK_FILE: &str = ".lock";
 pub enum LockState {
     /// No process holds the lock. The file may be missing.
     Free,
-    /// A process holds the lock.
     Held {
         /// The holder's pid. `None` for another pid namespace and for krescue's own locks, which have no pid.
         pid: Option<u32>,
     },
 }
 
-/// The reason why a lock was not acquired.
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {
     /// Another process holds the lock.
@@ -40,7 +38,6 @@ pub enum LockError {
         /// The holder's pid, if the system reports it.
         pid: Option<u32>,
     },
-    /// A file operation failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
 }
@@ -92,11 +89,8 @@ impl LogDirLock {
     /// Checks that the locked file is still at `path`. A stopping broker deletes its lock file, and a lock on a deleted
     /// file protects nothing.
     fn verify_path(file: File, path: &Path) -> Result<Self, LockError> {
-        let inode = |metadata: std::fs::Metadata| (metadata.dev(), metadata.ino());
-        let ours = file.metadata().map(inode);
-        let named = std::fs::metadata(path).map(inode);
-        match (ours, named) {
-            (Ok(ours), Ok(named)) if ours == named => Ok(Self { file }),
+        match (file.metadata(), identity(path)) {
+            (Ok(ours), Some(named)) if (ours.dev(), ours.ino()) == named => Ok(Self { file }),
             _ => Err(LockError::Held { dir: path.parent().unwrap_or(path).to_owned(), pid: None }),
         }
     }

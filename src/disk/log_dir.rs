@@ -41,19 +41,16 @@ pub(crate) struct LogDirListing {
     has_marker: bool,
 }
 
-/// A subdirectory of a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SubDir {
     /// The name, with U+FFFD in place of invalid UTF-8.
     pub name: String,
-    /// Whether the name is UTF-8.
     pub is_utf8: bool,
     /// The kind of directory that the name indicates.
     pub parsed: DirName,
 }
 
 impl LogDirListing {
-    /// Lists a log dir.
     pub(crate) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
         let is_numbered = |name: &str| name.ends_with(|last: char| last.is_ascii_digit());
         let (entries, spared) = storage.list_sparing(path, is_numbered)?;
@@ -80,12 +77,10 @@ impl LogDirListing {
         self.has_marker
     }
 
-    /// Returns whether there is a `meta.properties`.
     pub(crate) fn has_meta_properties(&self) -> bool {
         self.file(META_PROPERTIES).is_some()
     }
 
-    /// Returns whether the log dir has no entries.
     pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty() && self.sub_dirs.is_empty()
     }

@@ -40,6 +40,7 @@ mod workers;
 pub(crate) use allocator::release_free_memory;
 pub(crate) use cached_storage::CachedStorage;
 pub(crate) use deleted_segments::{DeletedSegment, HeldSegment, HeldSegments};
+pub(crate) use error::if_exists;
 pub(crate) use foreign_files::ForeignFiles;
 pub(crate) use hang::{
     first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals, unless_hung,

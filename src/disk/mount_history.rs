@@ -106,7 +106,6 @@ fn journal_age(info: &str) -> Option<Duration> {
     Some(Duration::from_millis(transactions.checked_mul(average.parse().ok()?)?))
 }
 
-/// The times of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FileTimes {
     pub(crate) born: SystemTime,

@@ -11,12 +11,13 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
-/// One entry of the mount table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_field_names, reason = "a mount point is the usual term")]
 pub(crate) struct Mount {
     /// The device's numbers, `major:minor`.
     pub device: String,
+    /// The directory of its file system that the mount shows.
+    root: PathBuf,
     pub mount_point: PathBuf,
     pub fs_type: String,
     /// The device or export.
@@ -29,7 +30,11 @@ pub(crate) struct Mount {
 
 /// Reads the mounts that this process sees; empty where there is no `/proc`.
 pub(crate) fn read_mounts() -> Vec<Mount> {
-    let text = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
+    mounts_of_process(Path::new("/proc/self"))
+}
+
+fn mounts_of_process(dir: &Path) -> Vec<Mount> {
+    let text = std::fs::read(dir.join("mountinfo")).unwrap_or_default();
     text.split(|byte| *byte == b'\n').filter_map(parse_mount).collect()
 }
 
@@ -47,29 +52,20 @@ pub(crate) fn mount_of<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount
 ///
 /// The path is on one of this process's own mounts if possible, because `/proc/PID/root` ends with the other process.
 pub(crate) fn mounts_seen_from_here(dir: &Path) -> Vec<(PathBuf, PathBuf)> {
-    let ours = mounts_with_roots(Path::new("/proc/self"));
-    let theirs = mounts_with_roots(dir).into_iter().map(|(mount, root)| {
+    let ours = read_mounts();
+    let theirs = mounts_of_process(dir).into_iter().map(|mount| {
         let point = mount.mount_point;
         let through_proc = dir.join("root").join(point.strip_prefix("/").unwrap_or(&point));
-        let here = (ours.iter().filter(|(ours, _)| ours.device == mount.device))
-            .filter_map(|(ours, our_root)| Some(ours.mount_point.join(root.strip_prefix(our_root).ok()?)))
+        let here = (ours.iter().filter(|ours| ours.device == mount.device))
+            .filter_map(|ours| Some(ours.mount_point.join(mount.root.strip_prefix(&ours.root).ok()?)))
             .find(|path| identity(path).is_some() && identity(path) == identity(&through_proc));
         (point, here.unwrap_or(through_proc))
     });
     theirs.collect()
 }
 
-/// Returns the mounts of the process at `dir`, each with the directory of its file system that it shows.
-fn mounts_with_roots(dir: &Path) -> Vec<(Mount, PathBuf)> {
-    let text = std::fs::read(dir.join("mountinfo")).unwrap_or_default();
-    let with_root = |line: &[u8]| {
-        let root = unescape(line.split(|byte| *byte == b' ').nth(3)?);
-        Some((parse_mount(line)?, OsString::from_vec(root).into()))
-    };
-    text.split(|byte| *byte == b'\n').filter_map(with_root).collect()
-}
-
-fn identity(path: &Path) -> Option<(u64, u64)> {
+/// Returns the device and the inode of a file.
+pub(super) fn identity(path: &Path) -> Option<(u64, u64)> {
     use std::os::unix::fs::MetadataExt as _;
     std::fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino())).ok()
 }
@@ -78,8 +74,8 @@ fn identity(path: &Path) -> Option<(u64, u64)> {
 ///
 /// It compares mount tables and opens none of the mounts, because a network mount of a container may hang.
 pub(crate) fn dirs_mounted_by_containers(mount_point: &Path) -> Vec<PathBuf> {
-    let ours = mounts_with_roots(Path::new("/proc/self"));
-    let Some((volume, volume_root)) = ours.iter().rfind(|(mount, _)| mount.mount_point == mount_point) else {
+    let ours = read_mounts();
+    let Some(volume) = ours.iter().rfind(|mount| mount.mount_point == mount_point) else {
         return Vec::new();
     };
     let mut seen_roots = Vec::from_iter(identity(Path::new("/")));
@@ -89,9 +85,9 @@ pub(crate) fn dirs_mounted_by_containers(mount_point: &Path) -> Vec<PathBuf> {
             Some(root) if !seen_roots.contains(&root) => seen_roots.push(root),
             _ => continue,
         }
-        for (mount, root) in mounts_with_roots(&process.path()) {
+        for mount in mounts_of_process(&process.path()) {
             if mount.device == volume.device
-                && let Ok(inside) = root.strip_prefix(volume_root)
+                && let Ok(inside) = mount.root.strip_prefix(&volume.root)
             {
                 found.push(mount_point.join(inside));
             }
@@ -111,9 +107,8 @@ fn missing_of(fstab: &str, mounts: &[Mount], path: &Path) -> Option<PathBuf> {
         let mut fields = line.split_whitespace();
         let source = fields.next().filter(|source| !source.starts_with('#'))?;
         let point = fields.next()?;
-        (source != "none" && point.starts_with('/')).then_some(point)
+        (source != "none" && point.starts_with('/')).then(|| unescape(point.as_bytes()))
     });
-    let points = points.map(|point| PathBuf::from(OsString::from_vec(unescape(point.as_bytes()))));
     let deepest = points.filter(|point| path.starts_with(point)).max_by_key(|point| point.components().count())?;
     let is_mounted = mounts.iter().any(|mount| mount.mount_point == deepest);
     (!is_mounted).then_some(deepest)
@@ -128,7 +123,8 @@ pub(crate) fn parse_mount(line: &[u8]) -> Option<Mount> {
     let has_ro = |options: &str| options.split(',').any(|option| option == "ro");
     Some(Mount {
         device: text(fields.get(2))?,
-        mount_point: PathBuf::from(OsString::from_vec(unescape(fields.get(4)?))),
+        root: unescape(fields.get(3)?),
+        mount_point: unescape(fields.get(4)?),
         fs_type: text(fields.get(separator + 1))?,
         source: text(fields.get(separator + 2))?,
         read_only: has_ro(&options) || has_ro(&super_options),
@@ -137,7 +133,7 @@ pub(crate) fn parse_mount(line: &[u8]) -> Option<Mount> {
 }
 
 /// Decodes octal escapes such as `\040`.
-fn unescape(field: &[u8]) -> Vec<u8> {
+fn unescape(field: &[u8]) -> PathBuf {
     let mut plain = Vec::with_capacity(field.len());
     let mut rest = field;
     while let Some((first, tail)) = rest.split_first() {
@@ -148,7 +144,7 @@ fn unescape(field: &[u8]) -> Vec<u8> {
         plain.push(octal.unwrap_or(*first));
         rest = if octal.is_some() { tail.get(3..).unwrap_or_default() } else { tail };
     }
-    plain
+    OsString::from_vec(plain).into()
 }
 
 #[cfg(test)]

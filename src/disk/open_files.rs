@@ -23,28 +23,19 @@ pub struct Writer {
 ///
 /// Without privileges, only processes of the same user are visible.
 pub fn writers_in(dirs: &[PathBuf]) -> Vec<Writer> {
-    let real: Vec<PathBuf> =
-        dirs.iter().map(|dir| std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone())).collect();
-    std::fs::read_dir("/proc")
-        .into_iter()
-        .flatten()
-        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<u32>().ok())
-        .filter(|pid| *pid != std::process::id())
-        .filter_map(|pid| writer(pid, &real))
-        .collect()
+    let real = real_paths(dirs);
+    other_pids().filter_map(|pid| writer(pid, &real)).collect()
 }
 
 /// Returns the other processes that have a file below one of `dirs` open or mapped, even read-only.
 ///
 /// Without privileges, only processes of the same user are visible.
 pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
-    let real: Vec<PathBuf> =
-        dirs.iter().map(|dir| std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone())).collect();
+    let real = real_paths(dirs);
     let inside = |path: &Path| real.iter().any(|dir| path.starts_with(dir));
     let user = |pid: u32| {
         let process = PathBuf::from(format!("/proc/{pid}"));
-        let fds = std::fs::read_dir(process.join("fd")).into_iter().flatten();
-        let open = fds.flatten().find_map(|fd| file_below(&fd.path(), &real));
+        let open = descriptors(&process).find_map(|fd| file_below(&fd.path(), &real));
         let mapped = || {
             let maps = std::fs::read(process.join("maps")).ok()?;
             // The name of any mapped file may be invalid UTF-8.
@@ -55,16 +46,9 @@ pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
             })
         };
         let file = open.or_else(mapped)?;
-        let command = std::fs::read_to_string(process.join("comm")).unwrap_or_default();
-        (!is_about_to_exec(&process)).then(|| Writer { pid, command: command.trim_end().to_owned(), file })
+        (!is_about_to_exec(&process)).then(|| Writer { pid, command: command_of(&process), file })
     };
-    std::fs::read_dir("/proc")
-        .into_iter()
-        .flatten()
-        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<u32>().ok())
-        .filter(|pid| *pid != std::process::id())
-        .filter_map(user)
-        .collect()
+    other_pids().filter_map(user).collect()
 }
 
 /// A deleted file that a process still has open. Its space is freed when the process closes it.
@@ -86,8 +70,7 @@ pub(crate) struct DeletedOpenFile {
 ///
 /// Without privileges, only processes of the same user are visible.
 pub(crate) fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
-    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    deleted_files(entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()), devices)
+    deleted_files(all_pids(), devices)
 }
 
 /// Works like [`deleted_open_files`] for one process.
@@ -100,8 +83,7 @@ fn deleted_files(pids: impl Iterator<Item = u32>, devices: &[u64]) -> Vec<Delete
     let mut held = Vec::new();
     for pid in pids {
         let process = PathBuf::from(format!("/proc/{pid}"));
-        let fds = std::fs::read_dir(process.join("fd")).into_iter().flatten();
-        for fd in fds.flatten() {
+        for fd in descriptors(&process) {
             let Some(file) = std::fs::read_link(fd.path()).ok().and_then(|link| deleted(&link)) else {
                 continue;
             };
@@ -110,10 +92,9 @@ fn deleted_files(pids: impl Iterator<Item = u32>, devices: &[u64]) -> Vec<Delete
             };
             let is_held = metadata.is_file() && metadata.nlink() == 0;
             if is_held && devices.contains(&metadata.dev()) && seen.insert((metadata.dev(), metadata.ino())) {
-                let command = std::fs::read_to_string(process.join("comm")).unwrap_or_default();
                 held.push(DeletedOpenFile {
                     pid,
-                    command: command.trim_end().to_owned(),
+                    command: command_of(&process),
                     file,
                     allocated: metadata.blocks().saturating_mul(512),
                     device: metadata.dev(),
@@ -153,8 +134,7 @@ fn is_another_file(link: &Path, path: &Path) -> bool {
 fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
     let process = PathBuf::from(format!("/proc/{pid}"));
     let held = || {
-        let mut fds = std::fs::read_dir(process.join("fd")).ok()?.flatten();
-        fds.find_map(|entry| {
+        descriptors(&process).find_map(|entry| {
             let file = file_below(&entry.path(), dirs)?;
             is_writable(&process, Path::new(&entry.file_name())).then_some(file)
         })
@@ -168,8 +148,7 @@ fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
         std::thread::sleep(BEFORE_EXEC);
     }
     let file = held()?;
-    let command = std::fs::read_to_string(process.join("comm")).unwrap_or_default();
-    Some(Writer { pid, command: command.trim_end().to_owned(), file })
+    Some(Writer { pid, command: command_of(&process), file })
 }
 
 /// Returns whether `process` is a child of this one that has not called `exec` yet, and so only inherited the files.
@@ -178,7 +157,28 @@ fn is_about_to_exec(process: &Path) -> bool {
     parent_of(process) == Some(own) && program(process) == program(Path::new("/proc/self"))
 }
 
-fn program(process: &Path) -> Option<PathBuf> {
+fn real_paths(dirs: &[PathBuf]) -> Vec<PathBuf> {
+    dirs.iter().map(|dir| std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone())).collect()
+}
+
+pub(super) fn all_pids() -> impl Iterator<Item = u32> {
+    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+}
+
+fn other_pids() -> impl Iterator<Item = u32> {
+    all_pids().filter(|pid| *pid != std::process::id())
+}
+
+pub(super) fn descriptors(process: &Path) -> impl Iterator<Item = std::fs::DirEntry> + use<> {
+    std::fs::read_dir(process.join("fd")).into_iter().flatten().flatten()
+}
+
+fn command_of(process: &Path) -> String {
+    std::fs::read_to_string(process.join("comm")).unwrap_or_default().trim_end().to_owned()
+}
+
+pub(super) fn program(process: &Path) -> Option<PathBuf> {
     std::fs::read_link(process.join("exe")).ok()
 }
 

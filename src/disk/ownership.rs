@@ -25,7 +25,6 @@ const MAX_ATTRIBUTE: usize = 64 << 10;
 /// The attributes of a file that krescue creates, so that the broker's user can keep using it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ownership {
-    /// The numeric user id of the owner.
     pub uid: u32,
     pub gid: u32,
     /// The permission bits, at most `0o7777`.

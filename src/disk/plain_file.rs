@@ -26,7 +26,6 @@ const MIN_HOLE: u64 = 64 << 10;
 pub(crate) const PAGE_BYTES: u64 = PAGE as u64;
 const PAGE: usize = 4096;
 
-/// An open regular file.
 #[derive(Debug)]
 pub(super) struct PlainFile {
     pub(super) file: Arc<File>,

@@ -9,9 +9,7 @@ use nix::sched::{CloneFlags, unshare};
 /// Mounts a tmpfs of `bytes` on `dir` in a new mount namespace. The mount disappears when the last process in the
 /// namespace exits. Call this before starting any thread.
 ///
-/// # Errors
-///
-/// Fails without the privilege to mount.
+/// It fails without the privilege to mount.
 pub(crate) fn mount_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWNS)?;
     let nothing: Option<&str> = None;
@@ -23,11 +21,7 @@ pub(crate) fn mount_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// Resizes a tmpfs from [`mount_private_tmpfs`].
-///
-/// # Errors
-///
-/// Fails if its contents exceed `bytes`.
+/// Resizes a tmpfs from [`mount_private_tmpfs`]. It fails if the contents exceed `bytes`.
 pub(crate) fn resize_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     let nothing: Option<&str> = None;
     let size = format!("size={bytes}");
@@ -60,10 +54,6 @@ pub(crate) fn enter_user_namespace() -> io::Result<()> {
 }
 
 /// Unmounts a private tmpfs, even if files on it are open.
-///
-/// # Errors
-///
-/// Fails if `dir` is not a mount point.
 pub(crate) fn unmount_private_tmpfs(dir: &Path) -> io::Result<()> {
     Ok(umount2(dir, MntFlags::MNT_DETACH)?)
 }

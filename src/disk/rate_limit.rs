@@ -44,7 +44,6 @@ fn shared_clock(rate: u64) -> Arc<Mutex<Instant>> {
 }
 
 impl ReadRateLimiter {
-    /// Returns a limiter that never waits.
     pub fn unlimited() -> Self {
         Self::limited(None)
     }

@@ -96,15 +96,15 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn F
                 }
                 continue;
             }
+            if !metadata.is_file() {
+                continue;
+            }
             let kind = match OtherFileKind::of(&name) {
-                OtherFileKind::CoreDump if !metadata.is_file() || !is_crash_dump(&entry.path()) => {
-                    OtherFileKind::Unknown
-                }
+                OtherFileKind::CoreDump if !is_crash_dump(&entry.path()) => OtherFileKind::Unknown,
                 kind => kind,
             };
             let allocated = metadata.blocks().saturating_mul(512);
-            let counts = allocated >= MIN_RECLAIMABLE_BYTES || kind == OtherFileKind::OldLogs;
-            if counts && metadata.is_file() {
+            if allocated >= MIN_RECLAIMABLE_BYTES || kind == OtherFileKind::OldLogs {
                 found.push(OtherFile {
                     dir: dir.clone(),
                     name,

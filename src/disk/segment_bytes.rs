@@ -102,12 +102,12 @@ impl<'a> SegmentBytes<'a> {
         path: &'a Path,
         len: u64,
         buffer: &'a mut WindowBuffer,
-        manner: ReadOptions<'a>,
+        options: ReadOptions<'a>,
     ) -> Self {
         if len > WINDOW as u64 {
             file.advise_sequential();
         }
-        let was_cached = if manner.keeps_cache { steps_cached(file.as_ref(), len) } else { Vec::new() };
+        let was_cached = if options.keeps_cache { steps_cached(file.as_ref(), len) } else { Vec::new() };
         Self {
             file,
             path,
@@ -117,7 +117,7 @@ impl<'a> SegmentBytes<'a> {
             filled: 0,
             window: WINDOW,
             shrank: false,
-            options: manner,
+            options,
             was_cached,
             dropped: 0,
         }

@@ -22,13 +22,10 @@ pub(crate) fn changes_forbidden() -> Option<&'static str> {
 
 /// Refuses a change if all are forbidden.
 pub(super) fn check_writable(action: DiskAction, path: &Path) -> Result<(), DiskError> {
-    match changes_forbidden() {
-        None => Ok(()),
-        Some(why) => {
-            let error = io::Error::new(io::ErrorKind::ReadOnlyFilesystem, why);
-            Err(DiskError::new(action, path, error))
-        }
-    }
+    let Some(why) = changes_forbidden() else {
+        return Ok(());
+    };
+    Err(DiskError::new(action, path, io::Error::new(io::ErrorKind::ReadOnlyFilesystem, why)))
 }
 
 /// Refuses every change outside the folder of a demo for the rest of this process. The path must contain no link.

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 
 use fiemap::{Fiemap, FiemapExtentFlags};
 
+use super::mounts::identity;
+use super::open_files::{all_pids, descriptors, program};
 use super::storage::ListedEntry;
 use crate::format::file_name::LOCK;
 
@@ -48,29 +50,25 @@ impl HolderSearch {
     ///
     /// The broker that has locked one of the log dirs `served` does not count: it closes a file before it deletes it.
     pub(crate) fn with_open_files(served: &[PathBuf], is_wanted: impl Fn(&str) -> bool) -> Self {
-        let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|metadata| (metadata.dev(), metadata.ino()));
-        let locks: Vec<_> = served.iter().filter_map(|dir| identity(dir.join(LOCK))).collect();
-        let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten();
-        let program = |process: &Path| std::fs::read_link(process.join("exe")).ok();
+        let locks: Vec<_> = served.iter().filter_map(|dir| identity(&dir.join(LOCK))).collect();
         let own = program(Path::new("/proc/self"));
         let mut open = HashMap::new();
-        for process in entries(Path::new("/proc")) {
-            let pid = process.file_name().to_str().and_then(|name| name.parse::<u32>().ok());
-            let Some(pid) = pid else { continue };
+        for pid in all_pids() {
+            let process = PathBuf::from(format!("/proc/{pid}"));
             // Another krescue has a file open only while it reads it.
-            if program(&process.path()) == own {
+            if program(&process) == own {
                 continue;
             }
             let mut files = Vec::new();
-            for fd in entries(&process.path().join("fd")) {
+            for fd in descriptors(&process) {
                 let target = std::fs::read_link(fd.path()).unwrap_or_default();
                 let name = target.file_name().and_then(|name| name.to_str());
-                if name == Some(LOCK) && identity(fd.path()).is_some_and(|file| locks.contains(&file)) {
+                if name == Some(LOCK) && identity(&fd.path()).is_some_and(|file| locks.contains(&file)) {
                     files.clear();
                     break;
                 }
                 if name.is_some_and(&is_wanted) {
-                    files.extend(identity(fd.path()));
+                    files.extend(identity(&fd.path()));
                 }
             }
             open.extend(files.into_iter().map(|file| (file, pid)));

@@ -21,7 +21,6 @@ use super::{files, listing};
 /// The type of a directory entry. Symlinks are followed, as Java's `File` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DiskEntryKind {
-    /// A regular file.
     File,
     /// A directory, or a symlink to one.
     Dir,
@@ -44,14 +43,12 @@ pub struct FileStat {
     pub mtime_ns: i64,
     /// The time of the last inode change, including a rename, in ns since 1970.
     pub changed_ns: i64,
-    /// The numeric user id of the owner.
     pub uid: u32,
     pub gid: u32,
     /// The permission bits, at most `0o7777`.
     pub mode: u32,
 }
 
-/// One entry of a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ListedEntry {
@@ -61,11 +58,9 @@ pub struct ListedEntry {
     pub is_utf8: bool,
     /// Whether the entry is known to be a regular file without other hard links, and no symlink.
     pub is_only_name: bool,
-    /// The metadata of the entry.
     pub stat: FileStat,
 }
 
-/// A byte range to copy from one file into another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CopyRange {
     /// The start position in the source file.
@@ -136,7 +131,6 @@ pub trait Storage: Send + Sync {
     fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError>;
     /// Returns a file's metadata, following symlinks.
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError>;
-    /// Opens a file for reading.
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError>;
     /// Creates or truncates a file, applies `owner` and writes `bytes`.
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError>;
@@ -152,9 +146,7 @@ pub trait Storage: Send + Sync {
     fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError>;
     /// Renames within a file system, replacing an existing `to`.
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError>;
-    /// Creates a hard link.
     fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError>;
-    /// Unlinks a file.
     fn remove(&self, path: &Path) -> Result<(), DiskError>;
     /// Removes an empty dir, or a link to a dir.
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError>;
@@ -208,14 +200,10 @@ impl Storage for RealStorage {
     }
 
     fn set_owner(&self, path: &Path, owner: &Ownership) -> Result<(), DiskError> {
-        check_writable(DiskAction::SetOwner, path)?;
-        files::open_attributes(path, OFlag::O_NOFOLLOW)
-            .and_then(|file| owner.apply(&file))
-            .map_err(DiskError::of(DiskAction::SetOwner, path))
+        change(DiskAction::SetOwner, path, || owner.apply(&files::open_attributes(path, OFlag::O_NOFOLLOW)?))
     }
 
     fn set_mtime(&self, path: &Path, mtime_ns: i64) -> Result<(), DiskError> {
-        check_writable(DiskAction::SetTime, path)?;
         let time = rustix::fs::Timespec {
             tv_sec: mtime_ns.div_euclid(1_000_000_000),
             tv_nsec: mtime_ns.rem_euclid(1_000_000_000),
@@ -224,39 +212,34 @@ impl Storage for RealStorage {
             last_access: rustix::fs::Timespec { tv_sec: 0, tv_nsec: rustix::fs::UTIME_OMIT },
             last_modification: time,
         };
-        files::open_attributes(path, OFlag::empty())
-            .and_then(|file| Ok(retry_on_intr(|| rustix::fs::futimens(&file, &times))?))
-            .map_err(DiskError::of(DiskAction::SetTime, path))
+        change(DiskAction::SetTime, path, || {
+            let file = files::open_attributes(path, OFlag::empty())?;
+            Ok(retry_on_intr(|| rustix::fs::futimens(&file, &times))?)
+        })
     }
 
     fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError> {
-        check_writable(DiskAction::SetLen, path)?;
-        files::edit(path).and_then(|file| file.set_len(len)).map_err(DiskError::of(DiskAction::SetLen, path))
+        change(DiskAction::SetLen, path, || files::edit(path)?.set_len(len))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        check_writable(DiskAction::Rename, from)?;
-        files::rename(from, to).map_err(DiskError::of(DiskAction::Rename, from))
+        change(DiskAction::Rename, from, || files::rename(from, to))
     }
 
     fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        check_writable(DiskAction::Link, from)?;
-        files::hard_link(from, to).map_err(DiskError::of(DiskAction::Link, from))
+        change(DiskAction::Link, from, || files::hard_link(from, to))
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
-        check_writable(DiskAction::Remove, path)?;
-        files::remove_file(path).map_err(DiskError::of(DiskAction::Remove, path))
+        change(DiskAction::Remove, path, || files::remove_file(path))
     }
 
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        check_writable(DiskAction::Remove, dir)?;
-        files::remove_dir(dir).map_err(DiskError::of(DiskAction::Remove, dir))
+        change(DiskAction::Remove, dir, || files::remove_dir(dir))
     }
 
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        check_writable(DiskAction::Create, dir)?;
-        files::create_dir_all(dir, 0o700).map_err(DiskError::of(DiskAction::Create, dir))
+        change(DiskAction::Create, dir, || files::create_dir_all(dir, 0o700))
     }
 
     fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
@@ -268,26 +251,26 @@ impl Storage for RealStorage {
     }
 
     fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
-        let sync = || -> io::Result<()> {
-            let file = files::open(path)?;
-            retry_on_intr(|| rustix::fs::syncfs(&file))?;
-            Ok(())
-        };
-        sync().map_err(DiskError::of(DiskAction::Sync, path))
+        let sync = |file: File| Ok(retry_on_intr(|| rustix::fs::syncfs(&file))?);
+        files::open(path).and_then(sync).map_err(DiskError::of(DiskAction::Sync, path))
     }
+}
+
+/// Makes a change, unless the session is read-only.
+fn change(action: DiskAction, path: &Path, call: impl FnOnce() -> io::Result<()>) -> Result<(), DiskError> {
+    check_writable(action, path)?;
+    call().map_err(DiskError::of(action, path))
 }
 
 /// Adds `bytes` to a new file that [`Storage::write_file`] has begun, for contents that are too large for memory.
 pub(crate) fn append_to_file(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    check_writable(DiskAction::Write, path)?;
-    let append = || {
+    change(DiskAction::Write, path, || {
         let file = files::edit(path)?;
         let end = file.metadata()?.len();
         file.write_all_at(bytes, end)?;
         super::page_cache::start_writeback(&file, end, bytes.len() as u64);
         Ok(())
-    };
-    append().map_err(DiskError::of(DiskAction::Write, path))
+    })
 }
 
 thread_local! {

@@ -47,7 +47,6 @@ pub struct Volume {
     pub fs_type: String,
     /// The device or export (`/dev/sdb1`).
     pub source: String,
-    /// Whether it is mounted read-only.
     pub read_only: bool,
     /// Whether the disk is rotational. `None` if that is unknown or the disk is virtual.
     pub rotational: Option<bool>,
@@ -67,8 +66,7 @@ impl Volume {
         if let Some(simulated) = SimulatedVolume::of(dir) {
             return Ok(simulated.volume());
         }
-        let stat = DiskError::of(DiskAction::Stat, dir);
-        let real = std::fs::canonicalize(dir).map_err(stat)?;
+        let real = std::fs::canonicalize(dir).map_err(DiskError::of(DiskAction::Stat, dir))?;
         let device = std::fs::metadata(&real).map_err(DiskError::of(DiskAction::Stat, dir))?.dev();
         let mounts = read_mounts();
         let mount = mount_of(&mounts, &real);
@@ -277,9 +275,7 @@ fn is_virtual(device: &Path) -> bool {
 }
 
 fn device_numbers(device: u64) -> String {
-    let major = rustix::fs::major(device);
-    let minor = rustix::fs::minor(device);
-    format!("{major}:{minor}")
+    format!("{}:{}", rustix::fs::major(device), rustix::fs::minor(device))
 }
 
 /// Checks cheaply whether a directory is on the same mount and device as its parent. It is `false` if the kernel does

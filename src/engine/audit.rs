@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -17,17 +17,16 @@ use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
-use crate::disk::{DiskAction, DiskError, files};
+use crate::disk::{DiskAction, DiskError, files, if_exists};
 use crate::engine::backup::journal::end_torn_line;
 use crate::engine::job::spec::{Confirmed, JobSpec};
-use crate::engine::store::plan_store::{create_dirs, sync_dir};
+use crate::engine::store::plan_store::{create_dirs, read_if_exists, sync_dir};
 use crate::engine::{EngineError, JobOutcome, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::salvage::Salvage;
 use crate::plan::{HandOver, PartitionPlan, Step, StepAction};
 use crate::terms::{Timestamp, limits};
 
-/// The file name of the audit log in the state dir.
 pub const AUDIT_FILE: &str = "audit.jsonl";
 
 /// The maximum number of files, including the current one.
@@ -52,6 +51,13 @@ pub(crate) struct AuditEntry {
     pub undoes: Option<String>,
     #[serde(flatten)]
     pub act: AuditAction,
+}
+
+impl AuditEntry {
+    /// Returns the entry of an action that has no plan and no confirmation.
+    pub(super) fn new(who: &Who, at: Timestamp, act: AuditAction) -> Self {
+        Self { at: at.rfc3339(), who: who.into(), confirmed: None, plan: None, undoes: None, act }
+    }
 }
 
 /// An entry of the audit log. `act` is the type of the action.
@@ -176,7 +182,6 @@ pub(crate) struct AuditStep {
     pub kept: Option<PathBuf>,
 }
 
-/// The parsed contents of all audit files.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct AuditContents {
     /// The entries, oldest first.
@@ -185,7 +190,6 @@ pub(crate) struct AuditContents {
     pub damaged: u64,
 }
 
-/// A writer for the audit log.
 #[derive(Debug)]
 struct AuditFile {
     state_dir: PathBuf,
@@ -248,20 +252,14 @@ impl AuditFile {
     /// Makes all lines durable.
     fn sync(&self) -> Result<(), DiskError> {
         let newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
-        let synced = newest.file.sync_all();
-        synced.map_err(DiskError::of(DiskAction::Sync, &self.name(0)))?;
+        newest.file.sync_all().map_err(DiskError::of(DiskAction::Sync, &self.name(0)))?;
         sync_dir(&self.state_dir)
     }
 
     fn rotate(&self) -> Result<(), DiskError> {
         for number in (0..MAX_FILES - 1).rev() {
             let from = self.name(number);
-            match files::rename(&from, &self.name(number + 1)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    return Err(DiskError::new(DiskAction::Rename, &from, error));
-                }
-                _ => {}
-            }
+            if_exists(files::rename(&from, &self.name(number + 1)).map_err(DiskError::of(DiskAction::Rename, &from)))?;
         }
         sync_dir(&self.state_dir)
     }
@@ -274,12 +272,8 @@ impl AuditFile {
 impl CurrentFile {
     fn open(state_dir: &Path) -> Result<Self, DiskError> {
         let path = file_name(state_dir, 0);
-        let open = || {
-            let file = files::append(&path)?;
-            let inode = file.metadata()?.ino();
-            Ok((file, inode))
-        };
-        let (file, inode) = open().map_err(DiskError::of(DiskAction::Open, &path))?;
+        let file = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
+        let inode = file.metadata().map_err(DiskError::of(DiskAction::Open, &path))?.ino();
         Ok(Self { file, inode, len: 0 })
     }
 }
@@ -316,8 +310,7 @@ pub(crate) fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError>
 /// Returns the entries of this host and of `cluster`, without the undos and the plans that they undid.
 pub(crate) fn read_standing_records(state_dir: &Path, cluster: Option<&str>) -> Result<Vec<AuditRecord>, EngineError> {
     let mut records = read_audit_records(state_dir)?.0;
-    let undone = records.iter().filter_map(|record| record.entry.undoes.clone());
-    let undone: BTreeSet<String> = undone.collect();
+    let undone: BTreeSet<String> = records.iter().filter_map(|record| record.entry.undoes.clone()).collect();
     records.retain(|record| {
         let entry = &record.entry;
         let is_foreign = matches!(&entry.act, AuditAction::Live { cluster_id, .. } if cluster_id.as_deref() != cluster);
@@ -332,14 +325,8 @@ pub(crate) fn read_audit_records(state_dir: &Path) -> Result<(Vec<AuditRecord>, 
     let mut records = Vec::new();
     let mut damaged = 0;
     for number in (0..MAX_FILES).rev() {
-        let path = file_name(state_dir, number);
-        let bytes = match std::fs::read(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            Err(error) => return Err(DiskError::new(DiskAction::Read, &path, error).into()),
-        };
-        let lines = bytes.split(|byte| *byte == b'\n');
-        for line in lines.filter(|line| !line.is_empty()) {
+        let bytes = read_if_exists(&file_name(state_dir, number))?.unwrap_or_default();
+        for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
             match serde_json::from_slice(line) {
                 Ok(record) => records.push(record),
                 Err(_) => damaged += 1,
@@ -356,7 +343,6 @@ pub(super) fn audit_line(state_dir: &Path, entry: &impl Serialize) -> Result<(),
     Ok(file.sync()?)
 }
 
-/// The audit writer of one job.
 #[derive(Debug)]
 pub(super) struct Audit<'a> {
     spec: &'a JobSpec,
@@ -421,8 +407,7 @@ impl<'a> Audit<'a> {
 
     /// Records the state in which a log dir was left for Kafka.
     pub(super) fn hand_over(&self, dir: &Path, hand_over: HandOver) -> Result<(), DiskError> {
-        let dir = dir.to_owned();
-        self.append(AuditAction::HandOver { dir, hand_over })
+        self.append(AuditAction::HandOver { dir: dir.to_owned(), hand_over })
     }
 
     /// Records the job's outcome with the plan's loss account, and syncs the audit log.
@@ -445,12 +430,10 @@ impl<'a> Audit<'a> {
         let elapsed = i64::try_from(self.started.elapsed().as_millis()).unwrap_or(i64::MAX);
         let at = Timestamp(self.spec.started_at.0.saturating_add(elapsed));
         AuditEntry {
-            at: at.rfc3339(),
-            who: (&self.spec.who).into(),
             confirmed: Some(self.spec.confirmed),
             plan: Some(self.spec.plan.clone()),
             undoes: self.spec.undoes.clone(),
-            act,
+            ..AuditEntry::new(&self.spec.who, at, act)
         }
     }
 }
@@ -479,15 +462,8 @@ pub(crate) fn audit_refusal(
     what: &str,
     cause: &str,
 ) -> Result<(), EngineError> {
-    let entry = AuditEntry {
-        at: at.rfc3339(),
-        who: who.into(),
-        confirmed: None,
-        plan: None,
-        undoes: None,
-        act: AuditAction::Refused { what: what.to_owned(), cause: cause.to_owned() },
-    };
-    audit_line(state_dir, &entry)
+    let act = AuditAction::Refused { what: what.to_owned(), cause: cause.to_owned() };
+    audit_line(state_dir, &AuditEntry::new(who, at, act))
 }
 
 /// Records `act` for the plan `hash`, with the hash of the plan that it undoes.
@@ -498,14 +474,8 @@ pub(crate) fn audit_change(
     (confirmed, broker_login): (Confirmed, Option<&str>),
     act: AuditAction,
 ) -> Result<(), EngineError> {
-    let entry = AuditEntry {
-        at: at.rfc3339(),
-        who: who.into(),
-        confirmed: Some(confirmed),
-        plan: Some(hash.to_owned()),
-        undoes,
-        act,
-    };
+    let plan = Some(hash.to_owned());
+    let entry = AuditEntry { confirmed: Some(confirmed), plan, undoes, ..AuditEntry::new(who, at, act) };
     let record = AuditRecord { entry, loss_account: loss.cloned(), broker_login: broker_login.map(str::to_owned) };
     audit_line(state_dir, &record)
 }
@@ -516,19 +486,11 @@ pub(crate) fn audit_confirmed(
     (who, at): (&Who, Timestamp),
     act: AuditAction,
 ) -> Result<(), EngineError> {
-    let entry = AuditEntry {
-        at: at.rfc3339(),
-        who: who.into(),
-        confirmed: Some(Confirmed::Typed),
-        plan: None,
-        undoes: None,
-        act,
-    };
-    audit_line(state_dir, &entry)
+    audit_line(state_dir, &AuditEntry { confirmed: Some(Confirmed::Typed), ..AuditEntry::new(who, at, act) })
 }
 
 /// Returns an action's name, and the file's length before and after.
-pub(super) fn action_lengths(action: &StepAction) -> (&'static str, Option<u64>, Option<u64>) {
+pub(crate) fn action_lengths(action: &StepAction) -> (&'static str, Option<u64>, Option<u64>) {
     match action {
         StepAction::Remove { len } => ("remove", Some(*len), None),
         StepAction::SetLen { from, to } => ("set_len", Some(*from), Some(*to)),

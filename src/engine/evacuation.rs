@@ -14,21 +14,18 @@ use crate::engine::read::file_metadata::{list_log, stamps_of};
 use crate::engine::read::gaps::{read_gap_map, reads_again};
 use crate::engine::relocation::moved_checkpoints;
 use crate::engine::store::plan_store::DraftPlan;
-use crate::engine::{EngineError, ReplicaLookup};
+use crate::engine::{EngineError, PlanSpec};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES, PartitionFile, delete_dir_name};
 use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::evacuation::{Arrival, TargetSpace, can_gain_bytes, fingerprint, is_copy, place, unsalvaged};
-use crate::plan::relocation::Relocation;
+use crate::plan::relocation::{Relocation, move_step, removes_target_marker};
 use crate::plan::{
-    DirRepair, FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step, StepAction,
-    StopState, Verdict,
+    DirRepair, FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StepAction, StopState, Verdict,
 };
-use crate::terms::{CommandLine, KafkaVersion, Order, Timestamp, TopicPartition, Uuid, limits};
+use crate::terms::{CommandLine, Order, TopicPartition, Uuid, limits};
 
-/// The parameters of an evacuation.
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct EvacuationSpec {
     pub(crate) source: PathBuf,
     /// Log dirs of the broker, or empty or missing directories that become log dirs.
@@ -39,11 +36,8 @@ pub(crate) struct EvacuationSpec {
     pub(crate) identity: Option<MetaProperties>,
     /// Whether the quorum knows this node by the directory id of its metadata log.
     pub(crate) is_dynamic_controller: bool,
-    pub(crate) kafka_version: KafkaVersion,
-    pub(crate) version_source: String,
-    pub(crate) is_version_guessed: bool,
-    pub(crate) now: Timestamp,
-    pub(crate) replicas: ReplicaLookup,
+    /// It supplies the Kafka version, the time and the other replicas.
+    pub(crate) broker: PlanSpec,
 }
 
 /// The plan of an evacuation, without the finding that names the new configuration.
@@ -78,11 +72,6 @@ struct EvacuationSurvey<'a> {
     copied: HashMap<String, usize>,
 }
 
-/// Plans an evacuation without changing anything.
-///
-/// # Errors
-///
-/// The source or a target cannot be listed.
 pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> Result<EvacuationDraft, EngineError> {
     watch_failing_dir(&spec.source);
     let source = DirFacts::read(storage, &spec.source)?;
@@ -99,8 +88,7 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
     let mut dirs = survey.dirs;
     let mut homes = survey.copied;
     let targets = dirs.iter().filter(|dir| dir.is_target);
-    let spaces = targets.map(|dir| dir.space(storage));
-    let spaces = spaces.collect::<Result<Vec<_>, _>>()?;
+    let spaces = targets.map(|dir| dir.space(storage)).collect::<Result<Vec<_>, _>>()?;
     let arrivals: Vec<_> = wanted.iter().map(|log| log.arrival.clone()).collect();
     let mut arriving: HashMap<usize, Vec<&TopicPartition>> = HashMap::new();
     for (log, index) in wanted.iter().zip(place(&arrivals, &spaces)) {
@@ -139,10 +127,10 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
     let plan = RecoveryPlan {
         schema: 1,
         act: PlanKind::Move,
-        kafka_version: spec.kafka_version,
-        version_source: spec.version_source.clone(),
-        is_version_guessed: spec.is_version_guessed,
-        now: spec.now,
+        kafka_version: spec.broker.kafka_version,
+        version_source: spec.broker.version_source.clone(),
+        is_version_guessed: spec.broker.is_version_guessed,
+        now: spec.broker.now,
         hand_over: HandOver::None,
         quarantine: None,
         undoes: None,
@@ -200,16 +188,14 @@ impl<'a> EvacuationSurvey<'a> {
         }
         let mut files = match self.storage.list(&self.source.path.join(name)) {
             Ok(files) => files,
-            Err(error) => {
-                return settled(Verdict::Unreadable { cause: error.message() });
-            }
+            Err(error) => return settled(Verdict::Unreadable { cause: error.message() }),
         };
         let stamps = stamps_of(&files);
         files.retain(|file| {
             is_regular_file(file) && !is_temp_file(file) && PartitionFile::parse(&file.name) != PartitionFile::Deleted
         });
         let staging = delete_dir_name(&partition, &fingerprint(name, &stamps));
-        let replicas = (self.spec.replicas)(&partition);
+        let replicas = (self.spec.broker.replicas)(&partition);
         let mut log = UncopiedDir {
             arrival: Arrival {
                 bytes: files.iter().map(|file| file.stat.allocated.min(file.stat.len + PAGE_BYTES)).sum(),
@@ -308,8 +294,7 @@ impl<'a> EvacuationSurvey<'a> {
         };
         let there = self.dirs.get(*index).map(|dir| dir.path().join(&log.staging));
         let files = there.and_then(|dir| list_log(self.storage, &dir).ok());
-        let files = files.iter().flatten();
-        let done: u64 = files.map(|file| file.stat.allocated).sum();
+        let done: u64 = files.iter().flatten().map(|file| file.stat.allocated).sum();
         log.arrival.bytes = log.arrival.bytes.saturating_sub(done);
         log.arrival.allowed = vec![*index];
     }
@@ -333,20 +318,13 @@ impl UncopiedDir {
     fn copy_to(&self, target: &OtherDir) -> PartitionPlan {
         let name = &self.plan.dir_name;
         let staging = target.path().join(&self.staging);
-        let step = |file: &str, action, reason: &str| Step {
-            file: file.to_owned(),
-            after_sync: matches!(action, StepAction::MoveDir { .. }),
-            action,
-            quarantine: Quarantine::Regenerable,
-            reason: reason.to_owned(),
-        };
         let copies = self.files.iter().map(|file| {
             let action = StepAction::CopyOut {
                 to: staging.clone(),
                 len: file.stat.len,
                 allocated: file.stat.allocated.min(file.stat.len + PAGE_BYTES),
             };
-            step(&file.name, action, "as far as it can be read")
+            move_step(&file.name, action, "as far as it can be read")
         });
         let rename = StepAction::MoveDir { from: staging.clone(), to: target.path().join(name) };
         let relocation = Relocation {
@@ -358,7 +336,7 @@ impl UncopiedDir {
             bytes: self.plan.segments.iter().map(|segment| segment.bytes).sum(),
         };
         PartitionPlan {
-            steps: copies.chain([step(name, rename, "the copy is complete")]).collect(),
+            steps: copies.chain([move_step(name, rename, "the copy is complete")]).collect(),
             ..self.with(Verdict::Move(relocation))
         }
     }
@@ -432,9 +410,7 @@ impl OtherDir {
 
     /// Returns the free space, without the blocks that are reserved for root.
     fn space(&self, storage: &dyn Storage) -> Result<TargetSpace, DiskError> {
-        let mut places = self.path().ancestors();
-        let place = places.find(|place| storage.stat(place).is_ok());
-        let place = place.unwrap_or(self.path());
+        let place = self.path().ancestors().find(|place| storage.stat(place).is_ok()).unwrap_or(self.path());
         let space = VolumeSpace::of(place)?;
         Ok(TargetSpace {
             device: pool_of(place).unwrap_or(storage.stat(place)?.device),
@@ -444,12 +420,6 @@ impl OtherDir {
 
     /// Returns the changes to this log dir when it gets `arriving` from `source`; `None` if it has no part in the plan.
     fn plan(self, source: &DirFacts, arriving: &[&TopicPartition]) -> Option<LogDirPlan> {
-        let write = |file: &str, text: &[u8], reason: &str| DirRepair::Write {
-            file: file.to_owned(),
-            text: String::from_utf8_lossy(text).into_owned(),
-            replaces: None,
-            reason: reason.to_owned(),
-        };
         let mut mends = self.renames;
         // A copy can stay short or missing, so no target keeps a broker epoch that vouches for it.
         let own = self.facts.listing.entry(CLEAN_SHUTDOWN_MARKER).map(|marker| marker.len);
@@ -466,15 +436,19 @@ impl OtherDir {
             && let Some(identity) = self.new_identity
         {
             let text = identity.encode("Written by krescue evacuate");
-            mends.push(write(META_PROPERTIES, &text, "makes it a log dir of this broker"));
+            mends.push(DirRepair::Write {
+                file: META_PROPERTIES.to_owned(),
+                text: String::from_utf8_lossy(&text).into_owned(),
+                replaces: None,
+                reason: "makes it a log dir of this broker".to_owned(),
+            });
         }
         let entries: Vec<_> = arriving.iter().map(|partition| (*partition, Some(source))).collect();
         let arrival = moved_checkpoints(&self.facts, &entries).unwrap_or_default();
         (self.is_target || !mends.is_empty()).then(|| LogDirPlan {
             stop: self.facts.stop,
             arrival: self.is_target.then_some(arrival),
-            removes_marker: !arriving.is_empty()
-                && (source.stop, self.facts.stop) == (StopState::Unclean, StopState::Clean),
+            removes_marker: !arriving.is_empty() && removes_target_marker(source.stop, self.facts.stop),
             stamps: self.facts.stamps,
             mends,
             ..LogDirPlan::empty(self.facts.path)

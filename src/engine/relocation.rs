@@ -17,9 +17,9 @@ use crate::engine::{EngineError, ReplicaLookup};
 use crate::format::file_name::{DirName, PartitionFile, delete_dir_name};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::FindingCode;
-use crate::plan::relocation::{FreeCapacity, RelocationInputs, SourceFile, TargetCopy, plan_relocation};
+use crate::plan::relocation::{RelocationInputs, SourceFile, TargetCopy, plan_relocation, removes_target_marker};
 use crate::plan::{
-    CheckpointEntry, HandOver, LogDirPlan, MovedCheckpoints, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict,
+    CheckpointEntry, HandOver, LogDirPlan, MovedCheckpoints, PartitionPlan, PlanKind, RecoveryPlan, Verdict,
 };
 use crate::terms::{CommandLine, KafkaVersion, Offset, Order, Timestamp, TopicPartition};
 
@@ -40,22 +40,8 @@ pub struct RelocationSpec {
     pub replicas: ReplicaLookup,
 }
 
-impl std::fmt::Debug for RelocationSpec {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("RelocationSpec")
-            .field("log_dirs", &self.log_dirs)
-            .field("partition", &self.partition)
-            .field("to", &self.to)
-            .finish_non_exhaustive()
-    }
-}
-
 /// Plans a move without changing anything. The plan has no steps if the partition is in no log dir other than the
 /// target.
-///
-/// # Errors
-///
-/// A log dir or one of the partition's directories cannot be listed.
 pub fn make_relocation(storage: &dyn Storage, spec: &RelocationSpec) -> Result<DraftPlan, EngineError> {
     make_relocations(storage, spec, &[])
 }
@@ -78,19 +64,13 @@ pub(crate) fn make_relocations(
         let Some((source, target)) = sources.next().zip(target) else {
             continue;
         };
-        let planner = MovePlanner { storage, spec, source: &source.facts, target: &target.facts, name: &name };
-        let more = sources.next().map(|more| {
+        let duplicate = sources.next().map(|more| {
             let one = source.facts.path.display();
             let other = more.facts.path.display();
             format!("{name} is in both {one} and {other}: run {} to compare them", CommandLine::preflight())
         });
         let future = dirs.iter().find(|dir| dir.futures.contains(&spec.partition));
-        moves.push(Moved {
-            partition: &spec.partition,
-            from: &source.facts,
-            to: &spec.to,
-            planned: planner.plan([source, target], future, more)?,
-        });
+        moves.push(MovePlanner { storage, spec, source, target, name }.plan(future, duplicate)?);
     }
     let log_dirs = dirs.iter().map(|dir| dir_plan(&dir.facts, &moves)).collect();
     let plan = RecoveryPlan {
@@ -107,7 +87,7 @@ pub(crate) fn make_relocations(
         beside_broker: false,
         log_dirs,
     };
-    Ok(DraftPlan { plan, staging: None })
+    Ok(DraftPlan::of(plan))
 }
 
 /// A log dir, with what each move looks up in it.
@@ -143,92 +123,75 @@ impl MoveDir {
     }
 }
 
-/// A move between two log dirs.
 struct Moved<'a> {
     partition: &'a TopicPartition,
     from: &'a DirFacts,
     to: &'a Path,
-    planned: PlannedRelocation,
-}
-
-/// The partition's plan and its effects on the two log dirs.
-struct PlannedRelocation {
     plan: PartitionPlan,
+    /// The temporary name of its directory.
     aside: String,
-    removes_target_marker: bool,
 }
 
 struct MovePlanner<'a> {
     storage: &'a dyn Storage,
     spec: &'a RelocationSpec,
-    source: &'a DirFacts,
-    target: &'a DirFacts,
-    name: &'a str,
+    source: &'a MoveDir,
+    target: &'a MoveDir,
+    name: String,
 }
 
-impl MovePlanner<'_> {
-    fn plan(
-        &self,
-        [source, target]: [&MoveDir; 2],
-        future: Option<&MoveDir>,
-        more: Option<String>,
-    ) -> Result<PlannedRelocation, EngineError> {
-        let place = self.source.path.join(self.name);
+impl<'a> MovePlanner<'a> {
+    /// `duplicate` is the refusal for a partition that a third log dir has too.
+    fn plan(&self, future: Option<&MoveDir>, duplicate: Option<String>) -> Result<Moved<'a>, EngineError> {
+        let Self { source, target, .. } = *self;
+        let place = source.facts.path.join(&self.name);
         let files = self.storage.list(&place)?;
         let partition = &self.spec.partition;
         // Looking up a mount takes dozens of system calls, and a balance can move thousands of partitions.
         let mount = if is_on_parents_mount(&place) { source.mount.clone() } else { mount_of(&place) };
+        let space = VolumeSpace::of(&target.facts.path).ok();
         let inputs = RelocationInputs {
             topic_partition: partition.clone(),
-            from: self.source.path.clone(),
-            to: self.target.path.clone(),
+            from: source.facts.path.clone(),
+            to: target.facts.path.clone(),
             files: files.iter().map(source_file).collect(),
-            immovable: more.or_else(|| self.immovable(&place, mount != source.mount)),
+            immovable: duplicate.or_else(|| self.immovable(&place, mount != source.mount)),
             // A rename also fails between two mounts of one file system.
             same_volume: mount.is_some() && mount == target.mount,
-            target: if target.names.contains(self.name) { self.target_copy(&files)? } else { TargetCopy::Nothing },
+            target: if target.names.contains(&self.name) { self.target_copy(&files)? } else { TargetCopy::Nothing },
             future_in: future.map(|dir| dir.facts.path.clone()),
-            room: free_space(&self.target.path),
-            stop: self.source.stop,
-            target_stop: self.target.stop,
-            target_reads: self.target_reads(&target.active_bytes),
-            recovery_point: self.source.recovery_points.get(partition),
-            log_start_offset: self.source.log_starts.get(partition),
+            free_bytes: space.map(|space| space.free.min(space.free_user)),
+            free_inodes: space.and_then(|space| space.free_inodes),
+            stop: source.facts.stop,
+            target_stop: target.facts.stop,
+            target_reads: self.target_reads(),
+            recovery_point: source.facts.recovery_points.get(partition),
+            log_start_offset: source.facts.log_starts.get(partition),
             replicas: (self.spec.replicas)(partition),
-            id: self.id(&place)?,
+            aside: delete_dir_name(partition, &self.id(&place)?),
             now: self.spec.now,
         };
-        let mut decided = plan_relocation(&inputs);
-        if let Verdict::Move(relocation) = &mut decided.verdict
+        let mut plan = PartitionPlan {
+            segments: segments_of(&files),
+            high_watermark: source.facts.high_watermarks.get(partition),
+            stamps: stamps_of(&files),
+            ..plan_relocation(&inputs)
+        };
+        if let Verdict::Move(relocation) = &mut plan.verdict
             && source.pool == target.pool
         {
             relocation.freed = 0;
         }
-        if !decided.steps.is_empty() {
-            decided.findings.extend(self.source.acceptance_left_behind(self.name));
+        if !plan.steps.is_empty() {
+            plan.findings.extend(source.facts.acceptance_left_behind(&self.name));
         }
         tracing::debug!(
             target: "engine",
             %partition, from = ?inputs.from, to = ?inputs.to, same_volume = inputs.same_volume,
-            steps = decided.steps.len(),
+            steps = plan.steps.len(),
             "Planned a move"
         );
-        let plan = PartitionPlan {
-            findings: decided.findings,
-            steps: decided.steps,
-            segments: segments_of(&files),
-            log_start_offset: decided.log_start_offset,
-            log_end_offset: decided.log_end_offset,
-            recovery_point: inputs.recovery_point,
-            high_watermark: self.source.high_watermarks.get(partition),
-            stamps: stamps_of(&files),
-            ..PartitionPlan::of(self.name.to_owned(), Some(partition.clone()), decided.verdict)
-        };
-        Ok(PlannedRelocation {
-            plan,
-            aside: delete_dir_name(partition, &inputs.id),
-            removes_target_marker: decided.removes_target_marker,
-        })
+        Ok(Moved { partition, from: &source.facts, to: &self.spec.to, plan, aside: inputs.aside })
     }
 
     /// Returns the reason why the directory cannot be moved, if there is one.
@@ -241,7 +204,7 @@ impl MovePlanner<'_> {
             return Some(format!("{} is a separate mount", place.display()));
         }
         // A checkpoint is rewritten whole, so unreadable entries of other partitions would be lost.
-        [self.source, self.target].into_iter().find_map(|dir| {
+        [&self.source.facts, &self.target.facts].into_iter().find_map(|dir| {
             let mut findings = dir.findings.iter();
             let bad = findings
                 .find(|finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable));
@@ -254,7 +217,7 @@ impl MovePlanner<'_> {
     /// Compares the target's existing copy of the partition with the source. Segments are compared byte by
     /// byte.
     fn target_copy(&self, files: &[ListedEntry]) -> Result<TargetCopy, EngineError> {
-        let there = self.target.path.join(self.name);
+        let there = self.target.facts.path.join(&self.name);
         let logs = |files: &[ListedEntry]| -> Vec<(String, u64)> {
             let logs = files.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
             logs.map(|file| (file.name.clone(), file.stat.len)).collect()
@@ -263,11 +226,9 @@ impl MovePlanner<'_> {
         if ours.is_empty() || ours != logs(&self.storage.list(&there)?) {
             return Ok(TargetCopy::Other);
         }
-        let here = self.source.path.join(self.name);
+        let here = self.source.facts.path.join(&self.name);
         for (name, len) in ours {
-            let a = here.join(&name);
-            let b = there.join(&name);
-            if !same_bytes(self.storage, &a, 0, &b, 0, len)? {
+            if !same_bytes(self.storage, &here.join(&name), 0, &there.join(&name), 0, len)? {
                 return Ok(TargetCopy::Other);
             }
         }
@@ -275,17 +236,17 @@ impl MovePlanner<'_> {
     }
 
     /// Sums the active segments in the target log dir, which startup must scan if its marker is removed.
-    fn target_reads(&self, known: &OnceCell<u64>) -> u64 {
-        if self.target.stop == StopState::Unclean || self.source.stop == StopState::Clean {
+    fn target_reads(&self) -> u64 {
+        if !removes_target_marker(self.source.facts.stop, self.target.facts.stop) {
             return 0;
         }
-        let logs = self.target.listing.sub_dirs();
+        let logs = self.target.facts.listing.sub_dirs();
         let logs = logs.filter(|of| matches!(of.parsed, DirName::Normal(_)) && of.is_utf8);
         let last = logs.filter_map(|of| {
-            let files = self.storage.list(&self.target.path.join(&of.name)).ok()?;
+            let files = self.storage.list(&self.target.facts.path.join(&of.name)).ok()?;
             segments_of(&files).last().map(|segment| segment.bytes)
         });
-        *known.get_or_init(|| last.sum())
+        *self.target.active_bytes.get_or_init(|| last.sum())
     }
 
     /// Returns 32 hex digits that make this move's directory names unique.
@@ -311,24 +272,14 @@ fn mount_of(path: &Path) -> Option<DeviceMount> {
     Volume::of(path).ok().map(|volume| (volume.device, volume.mount_point))
 }
 
-/// Returns the space that the broker's user can use on the volume of `to`, excluding blocks reserved for root.
-fn free_space(to: &Path) -> FreeCapacity {
-    let space = VolumeSpace::of(to).ok();
-    FreeCapacity {
-        bytes: space.map(|space| space.free.min(space.free_user)),
-        inodes: space.and_then(|space| space.free_inodes),
-    }
-}
-
 /// Returns the plan of one log dir: the partitions that leave it, and its checkpoints after all arrivals and
 /// departures. Its other partitions are listed as unchanged.
 fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
     let own = moves.iter().filter(|moved| moved.from.path == dir.path);
-    let own: BTreeMap<&str, &PartitionPlan> =
-        own.map(|moved| (moved.planned.plan.dir_name.as_str(), &moved.planned.plan)).collect();
+    let own: BTreeMap<&str, &PartitionPlan> = own.map(|moved| (moved.plan.dir_name.as_str(), &moved.plan)).collect();
     // A move manages its own temporary directory, also on a rerun.
-    let temporary: BTreeSet<&str> = moves.iter().map(|moved| moved.planned.aside.as_str()).collect();
-    let moving = moves.iter().filter(|moved| matches!(moved.planned.plan.verdict, Verdict::Move(_)));
+    let temporary: BTreeSet<&str> = moves.iter().map(|moved| moved.aside.as_str()).collect();
+    let moving = moves.iter().filter(|moved| matches!(moved.plan.verdict, Verdict::Move(_)));
     let mut arriving = moving.clone().filter(|moved| moved.to == dir.path);
     let arrivals: Vec<_> = arriving.clone().map(|moved| (moved.partition, Some(moved.from))).collect();
     let leaving = moving.filter(|moved| moved.from.path == dir.path);
@@ -348,7 +299,7 @@ fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
         stop: dir.stop,
         arrival: moved_checkpoints(dir, &arrivals),
         departure: moved_checkpoints(dir, &departures),
-        removes_marker: arriving.any(|moved| moved.planned.removes_target_marker),
+        removes_marker: arriving.any(|moved| removes_target_marker(moved.from.stop, dir.stop)),
         partitions,
         stamps: dir.stamps.clone(),
         ..LogDirPlan::empty(dir.path.clone())

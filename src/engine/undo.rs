@@ -26,6 +26,7 @@ use crate::engine::apply::run::is_failed_dir;
 use crate::engine::apply::stamps::{StampError, changed, check_names};
 use crate::engine::backup::journal::JournalDir;
 use crate::engine::backup::quarantine::is_original;
+use crate::engine::diagnostics::short_hash;
 use crate::engine::read::dir_facts::{STAMPED, stamps};
 use crate::engine::read::file_metadata::{list_log, stamp, stamps_of};
 use crate::engine::store::plan_store::{DraftPlan, StoredPlan};
@@ -47,7 +48,9 @@ pub fn plan_undo(state_dir: &Path, prefix: &str, now: Timestamp) -> Result<Draft
     let journal = can_undo(&stored, journal)?;
     let undo =
         UndoPlanner { storage: &RealStorage, state_dir, plan: &stored.plan, hash: &stored.hash, journal: &journal };
-    let log_dirs = undo.log_dirs()?;
+    // The apply did not touch a log dir that could not be listed.
+    let listed = stored.plan.log_dirs.iter().filter(|dir| !is_failed_dir(dir));
+    let log_dirs = listed.map(|dir| undo.log_dir(dir)).collect::<Result<_, _>>()?;
     let plan = RecoveryPlan {
         hand_over: HandOver::None,
         quarantine: None,
@@ -66,14 +69,14 @@ pub fn plan_undo(state_dir: &Path, prefix: &str, now: Timestamp) -> Result<Draft
         return Err(undo.refused("the log dirs are already in their state from before the plan".to_owned()));
     }
     tracing::trace!(target: "engine", undoes = %stored.hash, "Planned an undo");
-    Ok(DraftPlan { plan, staging: None })
+    Ok(DraftPlan::of(plan))
 }
 
 /// Returns the journal, or an error if the plan or its journal rules out an undo.
 fn can_undo(stored: &StoredPlan, journal: Option<JournalContents>) -> Result<JournalContents, EngineError> {
     let refused = |cause: String| Err(EngineError::CannotUndo { plan: stored.hash.clone(), cause });
     if let Some(undone) = &stored.plan.undoes {
-        let undone = undone.get(..8).unwrap_or(undone);
+        let undone = short_hash(undone);
         return refused(format!("it is itself the undo of plan {undone}: create that plan again instead"));
     }
     if let Some(evacuation) = stored.plan.evacuation() {
@@ -85,11 +88,11 @@ fn can_undo(stored: &StoredPlan, journal: Option<JournalContents>) -> Result<Jou
     if stored.plan.is_balance() {
         return refused(format!("to undo a balance, move each partition back with {}", CommandLine::move_replica()));
     }
-    if let Some((log_dir, log)) = moved(&stored.plan) {
-        return refused(format!(
-            "to undo a move, move the partition back: {}",
-            CommandLine::move_replica().partition(&log.dir_name).to(&log_dir.path)
-        ));
+    for dir in &stored.plan.log_dirs {
+        if let Some(log) = dir.partitions.iter().find(|log| log.verdict.relocation().is_some()) {
+            let command = CommandLine::move_replica().partition(&log.dir_name).to(&dir.path);
+            return refused(format!("to undo a move, move the partition back: {command}"));
+        }
     }
     let Some(journal) = journal else {
         return refused("it was never applied from this state dir".to_owned());
@@ -98,15 +101,6 @@ fn can_undo(stored: &StoredPlan, journal: Option<JournalContents>) -> Result<Jou
         Some(cause) => refused(cause),
         None => Ok(journal),
     }
-}
-
-/// Returns the source log dir and the partition of a move.
-fn moved(plan: &RecoveryPlan) -> Option<(&LogDirPlan, &PartitionPlan)> {
-    plan.log_dirs.iter().find_map(|dir| {
-        let mut logs = dir.partitions.iter();
-        let log = logs.find(|log| matches!(log.verdict, Verdict::Move(_)))?;
-        Some((dir, log))
-    })
 }
 
 struct UndoPlanner<'a> {
@@ -133,13 +127,6 @@ impl UndoPlanner<'_> {
         }
     }
 
-    fn log_dirs(&self) -> Result<Vec<LogDirPlan>, EngineError> {
-        let dirs = self.plan.log_dirs.iter();
-        // The apply did not touch a log dir that could not be listed.
-        let listed = dirs.filter(|dir| !is_failed_dir(dir));
-        listed.map(|dir| self.log_dir(dir)).collect()
-    }
-
     /// Plans the undo in one log dir: its partitions, checkpoints and marker. It is refused if a file is in neither the
     /// state from before the plan nor one that the apply wrote.
     fn log_dir(&self, dir: &LogDirPlan) -> Result<LogDirPlan, EngineError> {
@@ -152,10 +139,7 @@ impl UndoPlanner<'_> {
         let known = |name: &str| planned.contains(name) || is_new_name(dir, name);
         check_names(&listing, known).map_err(|error| self.changed_since_apply(error))?;
         let notes = self.journal.dirs.get(&dir.path);
-        let mut partitions = Vec::new();
-        for log in &dir.partitions {
-            partitions.push(self.log(dir, log)?);
-        }
+        let partitions = dir.partitions.iter().map(|log| self.log(dir, log)).collect::<Result<_, _>>()?;
         let mut undo = DirUndo::default();
         for name in STAMPED {
             if name != CLEAN_SHUTDOWN_MARKER {
@@ -178,8 +162,7 @@ impl UndoPlanner<'_> {
             };
             if let Some(mut kept) = notes.and_then(|notes| notes.backups.marker.clone()) {
                 let restore = |kept, replaces| {
-                    let kept = Box::new(kept);
-                    self.step(CLEAN_SHUTDOWN_MARKER, StepAction::Restore { kept, replaces })
+                    self.step(CLEAN_SHUTDOWN_MARKER, StepAction::Restore { kept: Box::new(kept), replaces })
                 };
                 if kept.len > 0 && self.is_shortened_since(&dir.path)? {
                     kept = emptied(&kept);
@@ -195,9 +178,7 @@ impl UndoPlanner<'_> {
         undo.mends = applied_repairs(self.storage, dir).filter_map(DirRepair::inverse).collect();
         undo.mends.reverse();
         if dir.lowered.is_some() {
-            let is_points = |step: &Step| step.file == RECOVERY_POINT_CHECKPOINT;
-            let points = undo.checkpoints.iter().position(is_points);
-            undo.late.extend(points.map(|at| undo.checkpoints.remove(at)));
+            undo.late.extend(undo.checkpoints.extract_if(.., |step| step.file == RECOVERY_POINT_CHECKPOINT));
             undo.late.extend(undo.marker.take());
         }
         Ok(LogDirPlan {
@@ -327,9 +308,7 @@ impl UndoPlanner<'_> {
             kept.ok_or_else(|| self.refused(format!("there is no backup of {}", step.file)))
         };
         let action = match &step.action {
-            StepAction::Remove { .. } if step.file.ends_with(TEMP_SUFFIX) => {
-                return Ok(None);
-            }
+            StepAction::Remove { .. } if step.file.ends_with(TEMP_SUFFIX) => return Ok(None),
             StepAction::Remove { .. } => StepAction::Restore { kept: needed()?, replaces: None },
             StepAction::SetLen { from, to } => StepAction::Append { from: *to, to: *from, kept: needed()? },
             StepAction::Write { content: StepContent { len, .. }, replaces }
@@ -338,10 +317,7 @@ impl UndoPlanner<'_> {
                 None => StepAction::Remove { len: *len },
                 Some(_) => StepAction::Restore { kept: needed()?, replaces: Some(*len) },
             },
-            StepAction::Rename { to } => {
-                let action = StepAction::Rename { to: step.file.clone() };
-                return Ok(Some(self.step(to, action)));
-            }
+            StepAction::Rename { to } => return Ok(Some(self.step(to, StepAction::Rename { to: step.file.clone() }))),
             StepAction::SetOwner { from, to } => StepAction::SetOwner { from: to.clone(), to: from.clone() },
             // An undo recreates a removed directory without a step. Undos and moves are never undone.
             StepAction::RemoveDir
@@ -359,7 +335,7 @@ impl UndoPlanner<'_> {
             action,
             quarantine: Quarantine::Regenerable,
             after_sync: true,
-            reason: format!("restore the state before plan {}", self.hash.get(..8).unwrap_or(self.hash)),
+            reason: format!("restore the state before plan {}", short_hash(self.hash)),
         }
     }
 }
@@ -414,13 +390,10 @@ pub(crate) fn undo_order(state_dir: &Path, backups: &[PlanBackup]) -> UndoOrder 
             continue;
         }
         let blockers = later.iter().filter(|other| plan.folders.keys().any(|folder| other.change_of(folder).is_some()));
-        let first_steps: Option<Vec<String>> = blockers
-            .map(
-                |blocker| {
-                    if is_ready(blocker) { Some(blocker.hash.clone()) } else { order.get(&blocker.hash).cloned() }
-                },
-            )
-            .collect();
+        let first_step = |blocker: &PlanInEffect| {
+            if is_ready(blocker) { Some(blocker.hash.clone()) } else { order.get(&blocker.hash).cloned() }
+        };
+        let first_steps: Option<Vec<String>> = blockers.map(first_step).collect();
         if let Some(first) = first_steps.and_then(|mut steps| steps.pop()) {
             order.insert(plan.hash.clone(), first);
         }

@@ -24,7 +24,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use super::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict, sha256};
+use super::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, sha256};
 use crate::format::file_name::PartitionFile;
 use crate::log::FindingCode;
 use crate::terms::command_line::Builder;
@@ -55,8 +55,7 @@ fn find<'a>(files: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {
 }
 
 fn segments(files: &[FileStamp]) -> impl Iterator<Item = &FileStamp> {
-    let files = files.iter();
-    files.filter(|file| PartitionFile::parse(&file.name).is_log())
+    files.iter().filter(|file| PartitionFile::parse(&file.name).is_log())
 }
 
 /// Checks whether `copy` has exactly the segments of `source`, as they were copied or salvaged. Both are sorted by
@@ -104,11 +103,7 @@ pub(crate) struct Evacuation<'a> {
 impl<'a> Evacuation<'a> {
     /// Returns the partitions that are copied, with their targets.
     pub(crate) fn copies(self) -> impl Iterator<Item = (&'a PartitionPlan, &'a Path)> + Clone {
-        let logs = self.source.partitions.iter();
-        logs.filter_map(|log| match &log.verdict {
-            Verdict::Move(relocation) => Some((log, relocation.to.as_path())),
-            _ => None,
-        })
+        self.source.partitions.iter().filter_map(|log| Some((log, log.verdict.relocation()?.to.as_path())))
     }
 
     /// Returns the log dirs that were named as targets.

@@ -16,17 +16,15 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::format::file_name::{DirName, PartitionFile, delete_dir_name, leading_offset};
+use crate::format::file_name::{DirName, PartitionFile, leading_offset};
 use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::replicas::UNKNOWN_ISR;
-use crate::plan::{Class, Quarantine, ReplicaEvidence, Step, StepAction, StopState, Verdict};
+use crate::plan::{Class, PartitionPlan, Quarantine, ReplicaEvidence, Step, StepAction, StopState, Verdict};
 use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition};
 
-/// A file of the partition's dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SourceFile {
-    /// The file name, without its directory.
     pub name: String,
     pub len: u64,
     /// Bytes that it takes on its volume.
@@ -46,21 +44,11 @@ pub(crate) enum TargetCopy {
     Other,
 }
 
-/// The free space on the destination volume.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct FreeCapacity {
-    /// The writable bytes, if known.
-    pub bytes: Option<u64>,
-    /// The free inodes. `None` if the file system allocates them dynamically.
-    pub inodes: Option<u64>,
-}
-
 /// All that decides the relocation of one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct RelocationInputs {
     /// The partition, which is its dir's name too.
     pub topic_partition: TopicPartition,
-    /// The source log dir.
     pub from: PathBuf,
     pub to: PathBuf,
     /// The files of its dir, sorted by name.
@@ -73,8 +61,10 @@ pub(crate) struct RelocationInputs {
     pub target: TargetCopy,
     /// The log dir that has a `-future` directory of the partition, if any.
     pub future_in: Option<PathBuf>,
-    /// The free space on the destination volume.
-    pub room: FreeCapacity,
+    /// The bytes that the broker's user can write to the target's volume, if known.
+    pub free_bytes: Option<u64>,
+    /// `None` if the target's file system allocates inodes dynamically.
+    pub free_inodes: Option<u64>,
     /// How the broker of the source's log dir stopped.
     pub stop: StopState,
     /// How the broker of the target's log dir stopped.
@@ -87,8 +77,8 @@ pub(crate) struct RelocationInputs {
     pub log_start_offset: Option<Offset>,
     /// What is known about the partition's other replicas, if anything.
     pub replicas: Option<ReplicaEvidence>,
-    /// 32 hex digits that no other dir of these log dirs has in its name.
-    pub id: String,
+    /// The temporary `-delete` name, which no other dir of these log dirs has.
+    pub aside: String,
     pub now: Timestamp,
 }
 
@@ -116,41 +106,35 @@ impl Relocation {
     }
 }
 
-/// The verdict, steps and findings of a move.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct RelocationPlan {
-    /// [`Verdict::Move`], or the reason why the move is refused.
-    pub verdict: Verdict,
-    /// The steps in execution order.
-    pub steps: Vec<Step>,
-    /// What the operator should know.
-    pub findings: Vec<Finding>,
-    /// Whether the destination's clean shutdown marker must be removed, so that Kafka recovers the moved log.
-    pub removes_target_marker: bool,
-    /// The log start offset, according to the checkpoint and the file names.
-    pub log_start_offset: Option<Offset>,
-    /// The log end offset (exclusive). `None` if finding it would need a scan.
-    pub log_end_offset: Option<Offset>,
+impl Verdict {
+    pub(crate) fn relocation(&self) -> Option<&Relocation> {
+        match self {
+            Self::Move(relocation) => Some(relocation),
+            _ => None,
+        }
+    }
 }
 
-/// Plans the move of one partition to another log dir.
-pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
-    let mut plan = RelocationPlan {
-        verdict: Verdict::Nothing,
-        steps: Vec::new(),
-        findings: Vec::new(),
-        removes_target_marker: false,
+/// Checks whether the target's clean shutdown marker must be removed, so that Kafka recovers an arriving partition.
+pub(crate) fn removes_target_marker(source: StopState, target: StopState) -> bool {
+    source == StopState::Unclean && target == StopState::Clean
+}
+
+/// Plans the move of one partition to another log dir. The verdict is [`Verdict::Move`] or the reason for a refusal.
+pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> PartitionPlan {
+    let partition = &inputs.topic_partition;
+    let mut plan = PartitionPlan {
         log_start_offset: log_start(inputs),
+        // After an unclean shutdown, only a scan would find the end.
         log_end_offset: if inputs.stop == StopState::Clean { inputs.recovery_point } else { None },
+        recovery_point: inputs.recovery_point,
+        ..PartitionPlan::of(partition.to_string(), Some(partition.clone()), Verdict::Nothing)
     };
     if let Some(cause) = refusal(inputs) {
         plan.verdict = Verdict::Refused { cause };
         return plan;
     }
-    let aside = delete_dir_name(&inputs.topic_partition, &inputs.id);
-    let moves = Moves { inputs, name: inputs.topic_partition.to_string(), aside: aside.clone() };
-    plan.steps = moves.steps();
-    plan.removes_target_marker = inputs.stop == StopState::Unclean && inputs.target_stop == StopState::Clean;
+    plan.steps = steps(inputs, &plan.dir_name);
     let copied = plan.steps.iter().filter_map(|step| match step.action {
         StepAction::CopyOut { len, .. } => Some(len),
         _ => None,
@@ -158,7 +142,7 @@ pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
     let evidence = inputs.replicas.as_ref();
     plan.verdict = Verdict::Move(Relocation {
         to: inputs.to.clone(),
-        aside,
+        aside: inputs.aside.clone(),
         copied_bytes: copied.sum(),
         freed: if inputs.same_volume && inputs.target == TargetCopy::Nothing {
             0
@@ -168,7 +152,7 @@ pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
         last_copy: evidence.is_none_or(|of| of.others().next().is_none()),
         bytes: logs(inputs).map(|file| file.len).sum(),
     });
-    plan.findings = findings(inputs, plan.removes_target_marker);
+    plan.findings = findings(inputs);
     plan
 }
 
@@ -214,10 +198,10 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
         return Some(UNKNOWN_ISR.to_owned());
     }
     let (bytes, count) = needed(inputs);
-    if let Some(free) = inputs.room.bytes.filter(|free| *free < bytes) {
+    if let Some(free) = inputs.free_bytes.filter(|free| *free < bytes) {
         return Some(format!("the volume of {to} has {} free but needs {}", size_text(free), size_text(bytes)));
     }
-    let inodes = inputs.room.inodes.filter(|free| *free < count);
+    let inodes = inputs.free_inodes.filter(|free| *free < count);
     inodes.map(|free| format!("the volume of {to} has {free} inodes free but needs {count}"))
 }
 
@@ -247,118 +231,74 @@ fn log_start(inputs: &RelocationInputs) -> Option<Offset> {
     Some(inputs.log_start_offset.unwrap_or(first).max(first))
 }
 
-struct Moves<'a> {
-    inputs: &'a RelocationInputs,
-    name: String,
-    aside: String,
+/// Returns one rename on the same volume, and otherwise the steps that the module comment lists. The copy is skipped
+/// if an interrupted move has completed it.
+fn steps(inputs: &RelocationInputs, name: &str) -> Vec<Step> {
+    let RelocationInputs { from, to, aside, .. } = inputs;
+    let move_dir = |from, to, reason| move_step(name, StepAction::MoveDir { from, to }, reason);
+    if inputs.same_volume && inputs.target == TargetCopy::Nothing {
+        return vec![move_dir(from.join(name), to.join(name), "both log dirs are on the same volume")];
+    }
+    let mut steps = Vec::new();
+    if inputs.target == TargetCopy::Nothing {
+        for file in inputs.files.iter().filter(|file| is_copied(file)) {
+            let action = StepAction::CopyOut { to: to.join(aside), len: file.len, allocated: file.allocated };
+            steps.push(move_step(&file.name, action, "compared byte by byte"));
+        }
+        steps.push(move_dir(to.join(aside), to.join(name), "the copy is complete"));
+    }
+    steps.push(move_dir(from.join(name), from.join(aside), "the copy is in place"));
+    for (number, file) in inputs.files.iter().enumerate() {
+        let removal = move_step(&file.name, StepAction::Remove { len: file.len }, "moved");
+        steps.push(Step { after_sync: number == 0, ..removal });
+    }
+    steps.push(move_step(aside, StepAction::RemoveDir, "moved"));
+    steps
 }
 
-impl Moves<'_> {
-    /// Returns one rename on the same volume, and otherwise the steps that the module comment lists. The copy is
-    /// skipped if an interrupted move has completed it.
-    fn steps(&self) -> Vec<Step> {
-        let from = &self.inputs.from;
-        let to = &self.inputs.to;
-        if self.inputs.same_volume && self.inputs.target == TargetCopy::Nothing {
-            let action = StepAction::MoveDir { from: from.join(&self.name), to: to.join(&self.name) };
-            return vec![self.dir_step(action, "both log dirs are on the same volume")];
-        }
-        let mut steps = Vec::new();
-        if self.inputs.target == TargetCopy::Nothing {
-            let copied = self.inputs.files.iter().filter(|file| is_copied(file));
-            steps.extend(copied.map(|file| Step {
-                file: file.name.clone(),
-                action: StepAction::CopyOut { to: to.join(&self.aside), len: file.len, allocated: file.allocated },
-                quarantine: Quarantine::Regenerable,
-                after_sync: false,
-                reason: "compared byte by byte".to_owned(),
-            }));
-            let action = StepAction::MoveDir { from: to.join(&self.aside), to: to.join(&self.name) };
-            steps.push(self.dir_step(action, "the copy is complete"));
-        }
-        let action = StepAction::MoveDir { from: from.join(&self.name), to: from.join(&self.aside) };
-        steps.push(self.dir_step(action, "the copy is in place"));
-        for (number, file) in self.inputs.files.iter().enumerate() {
-            steps.push(Step {
-                file: file.name.clone(),
-                action: StepAction::Remove { len: file.len },
-                quarantine: Quarantine::Regenerable,
-                after_sync: number == 0,
-                reason: "moved".to_owned(),
-            });
-        }
-        steps.push(Step {
-            file: self.aside.clone(),
-            action: StepAction::RemoveDir,
-            quarantine: Quarantine::Regenerable,
-            after_sync: true,
-            reason: "moved".to_owned(),
-        });
-        steps
-    }
-
-    fn dir_step(&self, action: StepAction, reason: &str) -> Step {
-        Step {
-            file: self.name.clone(),
-            action,
-            quarantine: Quarantine::Regenerable,
-            after_sync: true,
-            reason: reason.to_owned(),
-        }
-    }
+/// Returns a step of a move or an evacuation. A step on a directory waits until the earlier ones are durable.
+pub(crate) fn move_step(file: &str, action: StepAction, reason: &str) -> Step {
+    let after_sync = matches!(action, StepAction::MoveDir { .. } | StepAction::RemoveDir);
+    Step { file: file.to_owned(), action, quarantine: Quarantine::Regenerable, after_sync, reason: reason.to_owned() }
 }
 
-fn findings(inputs: &RelocationInputs, removes_target_marker: bool) -> Vec<Finding> {
+fn findings(inputs: &RelocationInputs) -> Vec<Finding> {
     let mut found = Vec::new();
     let from = inputs.from.display();
     let to = inputs.to.display();
-    let mut report = |code, severity, text: String| found.push(Finding::new(code, severity, text));
+    let warning = |code, text: String| Finding::new(code, Severity::Warning, text);
     if let Some(evidence) = &inputs.replicas {
         let source = evidence.source(inputs.now);
-        match evidence.others_text() {
+        found.push(match evidence.others_text() {
             Some(others) => {
-                report(FindingCode::OtherReplicas, Severity::Routine, format!("In sync {source}: {others}."));
+                Finding::new(FindingCode::OtherReplicas, Severity::Routine, format!("In sync {source}: {others}."))
             }
-            None => report(
+            None => warning(
                 FindingCode::LastInSyncCopy,
-                Severity::Warning,
-                format!(
-                    "No other replica is in sync {source}. After the move, the new copy is the \
-                     only one."
-                ),
+                format!("No other replica is in sync {source}. After the move, the new copy is the only one."),
             ),
-        }
+        });
     }
     if inputs.target == TargetCopy::Whole {
-        report(
-            FindingCode::DuplicatePartition,
-            Severity::Warning,
-            format!(
-                "{to} already has the same records, probably from an interrupted move. Only the \
-                 copy in {from} is deleted."
-            ),
+        let text = format!(
+            "{to} already has the same records, probably from an interrupted move. Only the copy in {from} is deleted."
         );
+        found.push(warning(FindingCode::DuplicatePartition, text));
     }
     if inputs.stop == StopState::Unclean {
-        report(
-            FindingCode::UncleanStop,
-            Severity::Warning,
-            format!(
-                "{from} was not shut down cleanly. The partition is moved as it is, and Kafka \
-                 recovers it in {to} at startup."
-            ),
+        let text = format!(
+            "{from} was not shut down cleanly. The partition is moved as it is, and Kafka recovers it in {to} at \
+             startup."
         );
+        found.push(warning(FindingCode::UncleanStop, text));
     }
-    if removes_target_marker {
-        report(
-            FindingCode::UncleanStop,
-            Severity::Warning,
-            format!(
-                "The clean shutdown marker of {to} is deleted so that Kafka recovers the moved \
-                 partition. Kafka then also scans the last segment of every partition there ({}).",
-                size_text(inputs.target_reads)
-            ),
+    if removes_target_marker(inputs.stop, inputs.target_stop) {
+        let text = format!(
+            "The clean shutdown marker of {to} is deleted so that Kafka recovers the moved partition. Kafka then also \
+             scans the last segment of every partition there ({}).",
+            size_text(inputs.target_reads)
         );
+        found.push(warning(FindingCode::UncleanStop, text));
     }
     found
 }

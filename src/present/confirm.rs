@@ -1,7 +1,9 @@
 //! The totals of a plan, and the *phrase* that the operator types to confirm it. The phrase depends on the plan's
 //! class: A (no data loss) takes `y`, B (what Kafka would delete too) names what changes, and C (data loss) the loss.
 
-use crate::plan::{AdminAction, AdminChange, Class, PlanKind, RecoveryPlan, StepAction, Verdict};
+use crate::plan::{
+    AdminAction, AdminChange, Class, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, StepAction, Verdict,
+};
 
 use crate::plan::preflight::METADATA_LOG_DIR;
 
@@ -15,23 +17,15 @@ use crate::present::text;
 pub struct PlanSummary {
     /// The partitions that the plan changes.
     pub changed: u64,
-    /// The partitions with a `.log` file that is truncated or deleted.
-    pub cut_logs: u64,
     /// The bytes removed from `.log` files.
     pub cut_bytes: u64,
-    pub removed_segments: u64,
-    /// The files that are written: indexes, snapshots, leader epochs.
-    pub written_files: u64,
     /// The bytes that must be saved in the quarantine, by file length.
     pub quarantine_bytes: u64,
     pub freed_bytes: u64,
     /// The bytes that move to another log dir.
     pub moved_bytes: u64,
-    /// The partitions that need no change.
-    pub unchanged: u64,
+    /// The partitions that need a decision.
     pub asks: u64,
-    /// The valid bytes that Kafka would delete from them.
-    pub ask_bytes: u64,
     /// The valid bytes that the plan deletes.
     pub lost_bytes: u64,
     /// The valid records that the plan deletes; `None` if they cannot be counted.
@@ -45,46 +39,31 @@ pub struct PlanSummary {
 }
 
 impl PlanSummary {
-    /// Adds up `plan`.
     pub fn of(plan: &RecoveryPlan) -> Self {
         Self::of_partitions(plan.partitions())
     }
 
     /// Counts partitions that may come from several plans.
-    pub(crate) fn of_partitions<'a>(partitions: impl Iterator<Item = &'a crate::plan::PartitionPlan>) -> Self {
+    pub(crate) fn of_partitions<'a>(partitions: impl Iterator<Item = &'a PartitionPlan>) -> Self {
         let mut sum = Self { lost_records: Some(0), ..Self::default() };
         for log in partitions {
             sum.startup_reads += log.scan_bytes;
             match &log.verdict {
-                Verdict::Nothing => sum.unchanged += 1,
-                Verdict::Ask(ask) if ask.accepted => {
-                    sum.lost_bytes += ask.lost_bytes;
-                    sum.lost_records = sum.lost_records.zip(ask.lost_records).map(|(a, b)| a.saturating_add(b));
-                }
-                Verdict::Ask(ask) => {
-                    sum.asks += 1;
-                    sum.ask_bytes += ask.lost_bytes;
-                }
-                Verdict::Truncate(cut) => {
-                    sum.lost_bytes += cut.lost_bytes;
-                    sum.lost_records = sum.lost_records.zip(cut.lost_records).map(|(a, b)| a.saturating_add(b));
-                }
+                Verdict::Ask(ask) if ask.accepted => sum.add_loss(ask.lost_bytes, ask.lost_records),
+                Verdict::Ask(_) => sum.asks += 1,
+                Verdict::Truncate(cut) => sum.add_loss(cut.lost_bytes, cut.lost_records),
                 Verdict::Delete(deletion) => {
                     sum.freed_bytes += deletion.freed;
-                    sum.lost_bytes += deletion.lost_bytes;
-                    sum.lost_records = sum.lost_records.zip(deletion.lost_offsets).map(|(a, b)| a.saturating_add(b));
+                    sum.add_loss(deletion.lost_bytes, deletion.lost_offsets);
                 }
                 Verdict::Move(relocation) => {
                     sum.freed_bytes += relocation.freed;
                     sum.moved_bytes += relocation.bytes;
                 }
-                Verdict::Salvage(salvage) => {
-                    sum.lost_bytes += salvage.lost_bytes();
-                    sum.lost_records = sum.lost_records.map(|lost| lost.saturating_add(salvage.lost_records()));
-                }
+                Verdict::Salvage(salvage) => sum.add_loss(salvage.lost_bytes(), Some(salvage.lost_records())),
                 Verdict::Refused { .. } => sum.refused += 1,
                 Verdict::Unreadable { .. } => sum.unreadable += 1,
-                Verdict::Recover | Verdict::Mend | Verdict::TakeBack | Verdict::Skipped { .. } => {}
+                Verdict::Nothing | Verdict::Recover | Verdict::Mend | Verdict::TakeBack | Verdict::Skipped { .. } => {}
             }
             if log.verdict.is_applied() && !log.steps.is_empty() {
                 sum.add_steps(log);
@@ -93,33 +72,24 @@ impl PlanSummary {
         sum
     }
 
-    fn add_steps(&mut self, log: &crate::plan::PartitionPlan) {
+    fn add_loss(&mut self, bytes: u64, records: Option<u64>) {
+        self.lost_bytes += bytes;
+        self.lost_records = self.lost_records.zip(records).map(|(before, more)| before.saturating_add(more));
+    }
+
+    fn add_steps(&mut self, log: &PartitionPlan) {
         self.changed += 1;
-        let mut cut = false;
+        // A move removes only files that it has copied.
+        let is_move = matches!(log.verdict, Verdict::Move(_));
         for step in &log.steps {
-            // A move removes only files that it has copied.
-            let is_move = matches!(log.verdict, Verdict::Move(_));
-            let is_log = step.file.strip_suffix(".log").is_some() && !is_move;
-            if step.quarantine == crate::plan::Quarantine::Keep {
+            if step.quarantine == Quarantine::Keep {
                 self.quarantine_bytes += step.removed_bytes();
             }
-            match step.action {
-                StepAction::Remove { len } if is_log => {
-                    cut = true;
-                    self.removed_segments += 1;
-                    self.cut_bytes += len;
-                }
-                StepAction::SetLen { .. } if is_log => {
-                    cut = true;
-                    self.cut_bytes += step.removed_bytes();
-                }
-                StepAction::Write { .. } | StepAction::CopyPart { .. } | StepAction::Allocate { .. } => {
-                    self.written_files += 1;
-                }
-                _ => {}
+            let is_log = step.file.strip_suffix(".log").is_some() && !is_move;
+            if is_log && matches!(step.action, StepAction::Remove { .. } | StepAction::SetLen { .. }) {
+                self.cut_bytes += step.removed_bytes();
             }
         }
-        self.cut_logs += u64::from(cut);
     }
 
     /// Returns how many partitions the plan leaves unrecovered.
@@ -167,7 +137,6 @@ impl Phrase {
         }
     }
 
-    /// Checks whether `typed` confirms the plan.
     pub(crate) fn accepts(&self, typed: &str) -> bool {
         match self {
             Self::Yes => matches!(typed.trim(), "y" | "Y"),
@@ -202,7 +171,7 @@ impl Confirmation {
                 };
                 Some(format!("{} {amount}", object(&names)))
             }
-            Some(Class::C) if plan.partitions().any(crate::plan::PartitionPlan::deletes_unrecognized) => {
+            Some(Class::C) if plan.partitions().any(PartitionPlan::deletes_unrecognized) => {
                 Some(format!("delete {}", text::bytes(PlanSummary::of(plan).freed_bytes)))
             }
             Some(Class::B) => {
@@ -277,8 +246,7 @@ impl Confirmation {
 
     /// Checks whether `typed` begins the phrase of an earlier release.
     pub(crate) fn begins_with(&self, typed: &str) -> bool {
-        let mut phrases = self.released.iter();
-        phrases.any(|phrase| matches!(phrase, Phrase::Exactly(text) if text.starts_with(typed)))
+        self.released.iter().any(|phrase| matches!(phrase, Phrase::Exactly(text) if text.starts_with(typed)))
     }
 }
 

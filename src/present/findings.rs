@@ -52,7 +52,6 @@ impl Occasion {
     }
 }
 
-/// How much is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FindingLayout {
     /// Harmless notes are only counted.
@@ -98,17 +97,8 @@ impl FindingGroup<'_> {
     }
 
     fn lost_bytes(&self) -> u64 {
-        let others = self.repeats.iter().chain(&self.dropped);
-        let others: u64 = others.map(|problem| problem.finding.lost_bytes).sum();
+        let others: u64 = self.repeats.iter().chain(&self.dropped).map(|problem| problem.finding.lost_bytes).sum();
         self.first.finding.lost_bytes + others
-    }
-
-    /// Returns the partitions or log dirs of the entry, each once.
-    fn places(&self) -> Vec<String> {
-        let all = std::iter::once(&self.first).chain(&self.repeats);
-        let mut places: Vec<String> = all.filter_map(|problem| subject(problem)).collect();
-        places.dedup();
-        places
     }
 
     fn subject(&self) -> String {
@@ -128,7 +118,8 @@ impl FindingGroup<'_> {
         let finding = &self.first.finding;
         let mut lines = Vec::new();
         if !self.dropped.is_empty() {
-            lines.push(self.dropped_line());
+            let segments = plural(self.dropped.len() as u64, "later segment", "later segments");
+            lines.push(format!("Kafka would also delete {segments}."));
         }
         if self.repeats.is_empty() {
             lines.extend(location(self.first));
@@ -146,13 +137,10 @@ impl FindingGroup<'_> {
         }
     }
 
-    fn dropped_line(&self) -> String {
-        let segments = plural(self.dropped.len() as u64, "later segment", "later segments");
-        format!("Kafka would also delete {segments}.")
-    }
-
     fn places_line(&self, layout: FindingLayout) -> Option<String> {
-        let mut places = self.places();
+        let all = std::iter::once(&self.first).chain(&self.repeats);
+        let mut places: Vec<String> = all.filter_map(|problem| subject(problem)).collect();
+        places.dedup();
         let more = match layout {
             FindingLayout::Brief => places.len() - fitting_names(&places, MAX_PLACES),
             FindingLayout::Verbose => 0,
@@ -169,8 +157,7 @@ impl FindingGroup<'_> {
 /// Returns one section for each impact that occurs, worst first.
 pub(crate) fn sections(problems: &[Problem], occasion: Occasion, layout: FindingLayout) -> Vec<FindingSection> {
     let of_impact = |impact| {
-        let matching = problems.iter().filter(|problem| StartupImpact::of(problem) == impact);
-        let matching: Vec<&Problem> = matching.collect();
+        let matching: Vec<&Problem> = problems.iter().filter(|problem| StartupImpact::of(problem) == impact).collect();
         (!matching.is_empty()).then(|| section(&matching, impact, occasion, layout))
     };
     IMPACTS.into_iter().filter_map(of_impact).collect()
@@ -292,7 +279,7 @@ fn file_of(problem: &Problem) -> Option<&str> {
 }
 
 /// Returns the path of a problem's file, partition or log dir. It is empty for a problem of the host.
-fn path_of(problem: &Problem) -> PathBuf {
+pub(crate) fn path_of(problem: &Problem) -> PathBuf {
     let mut path = problem.dir.clone().unwrap_or_default();
     path.extend(problem.partition.as_deref());
     path.extend(file_of(problem));

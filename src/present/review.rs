@@ -76,21 +76,15 @@ pub(crate) struct ReviewContext<'a> {
 
 impl<'a> PlanReview<'a> {
     pub(crate) fn of_offline(plan: &'a RecoveryPlan, hash: &'a str, loss: &'a LossAccount) -> Self {
-        let risk = offline::review::risk(plan, loss);
-        Self { plan: ReviewedPlan::Offline(plan), hash, loss, risk, ends_deleted_topic: false, backup: &[], copy: None }
+        Self::new(ReviewedPlan::Offline(plan), hash, loss, offline::review::risk(plan, loss))
     }
 
     pub(crate) fn of_admin(plan: &'a AdminPlan) -> Self {
-        let risk = admin::review::risk(plan);
-        Self {
-            plan: ReviewedPlan::Admin(plan),
-            hash: &plan.hash,
-            loss: &plan.loss,
-            risk,
-            ends_deleted_topic: false,
-            backup: &[],
-            copy: None,
-        }
+        Self::new(ReviewedPlan::Admin(plan), &plan.hash, &plan.loss, admin::review::risk(plan))
+    }
+
+    fn new(plan: ReviewedPlan<'a>, hash: &'a str, loss: &'a LossAccount, risk: Risk) -> Self {
+        Self { plan, hash, loss, risk, ends_deleted_topic: false, backup: &[], copy: None }
     }
 
     /// Withdraws the promise that no record is lost, because those of a deleted topic can still be saved.

@@ -35,6 +35,7 @@ const LOG_DIR_ARGUMENTS: [(&str, &str); 5] =
     [("cordon", "dir"), ("evacuate", "source"), ("evacuate", "to"), ("move", "to"), ("preflight", "failed")];
 
 /// A word of the command line.
+#[derive(Default)]
 struct ArgumentWord<'a> {
     /// The `--name=` before an attached value, or nothing.
     prefix: OsString,
@@ -61,9 +62,8 @@ impl ArgumentWord<'_> {
 
 /// Returns the items of a comma-separated list, without blanks and empty items.
 fn list_items(list: &OsStr) -> impl Iterator<Item = &OsStr> {
-    let items = list.as_bytes().split(|byte| *byte == b',');
-    let items = items.map(<[u8]>::trim_ascii).filter(|item| !item.is_empty());
-    items.map(OsStr::from_bytes)
+    let items = list.as_bytes().split(|byte| *byte == b',').map(<[u8]>::trim_ascii);
+    items.filter(|item| !item.is_empty()).map(OsStr::from_bytes)
 }
 
 /// Returns the rewritten `words`, whose first is the program's name.
@@ -124,13 +124,8 @@ fn classify(root: &Command, words: Vec<OsString>) -> Vec<ArgumentWord<'_>> {
     let mut is_escaped = false;
     for text in words {
         let command = commands.last().copied().unwrap_or(root);
-        let mut word = ArgumentWord {
-            prefix: OsString::new(),
-            text,
-            value_of: None,
-            command: command.get_name(),
-            depth: commands.len(),
-        };
+        let depth = commands.len();
+        let mut word = ArgumentWord { text, command: command.get_name(), depth, ..ArgumentWord::default() };
         let bytes = word.text.as_bytes();
         is_escaped |= bytes == b"--";
         if is_escaped || classified.is_empty() {
@@ -201,13 +196,7 @@ fn with_dashed_values_escaped(words: Vec<ArgumentWord<'_>>) -> Vec<ArgumentWord<
     if !positionals.is_empty() {
         let end = escaped.iter().position(|word| word.prefix.is_empty() && word.text == "--");
         let after = end.map_or_default(|end| escaped.split_off(end));
-        escaped.push(ArgumentWord {
-            prefix: OsString::new(),
-            text: "--".into(),
-            value_of: None,
-            command: "",
-            depth: 0,
-        });
+        escaped.push(ArgumentWord { text: "--".into(), ..ArgumentWord::default() });
         escaped.extend(positionals.into_iter().chain(after.into_iter().skip(1)));
     }
     escaped

@@ -70,7 +70,7 @@ pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut
     };
     let request = Request::Evacuate(request);
     let mut copy = PlanRun::new(context, request.clone(), &args.answers, args.json, out);
-    let exit = copy.run_in_place()?;
+    let exit = copy.run()?;
     let Some((context, candidate)) = copy.sequel.take() else {
         return Ok(exit);
     };

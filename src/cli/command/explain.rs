@@ -55,23 +55,18 @@ pub(in crate::cli) struct ExplanationLine<'a> {
 
 /// Explains `code`, or lists all codes. Reads no configuration and needs no broker.
 pub(in crate::cli) fn explain(code: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    // A verdict has several words, and needs no quotes.
-    let code = (!code.is_empty()).then(|| code.join(" "));
-    match code.as_deref() {
-        Some(code) => {
-            let (group, entry) = catalog::find(code).ok_or_else(|| unknown_code(code))?;
-            if json {
-                write_json(group, entry, out)?;
-            } else {
-                write_entry(group, entry, out)?;
-            }
+    if !code.is_empty() {
+        // A verdict has several words, and needs no quotes.
+        let code = code.join(" ");
+        let (group, entry) = catalog::find(&code).ok_or_else(|| unknown_code(&code))?;
+        let write = if json { write_json } else { write_entry };
+        write(group, entry, out)?;
+    } else if json {
+        for (group, entry) in catalog::entries() {
+            write_json(group, entry, out)?;
         }
-        None if json => {
-            for (group, entry) in catalog::entries() {
-                write_json(group, entry, out)?;
-            }
-        }
-        None => write_list(out)?,
+    } else {
+        write_list(out)?;
     }
     Ok(Exit::Ok)
 }
@@ -162,8 +157,7 @@ fn write_json(group: &Group, entry: &CatalogEntry, out: &mut dyn Write) -> io::R
         commands: entry.commands().collect(),
         details: &entry.details,
     };
-    serde_json::to_writer(&mut *out, &line)?;
-    writeln!(out)
+    output::write_json_line(out, &line)
 }
 
 #[cfg(test)]

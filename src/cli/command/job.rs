@@ -16,7 +16,6 @@ pub(crate) struct JobArgs {
 
 /// Runs a job in this process. [`crate::engine::start_job`] starts krescue with this subcommand.
 pub(in crate::cli) fn job(context: &Context, args: &JobArgs) -> Result<Exit, OpError> {
-    let id = parse_job_id(&args.id)?;
-    let outcome = run_job(context, &id)?;
+    let outcome = run_job(context, &parse_job_id(&args.id)?)?;
     Ok(exit_of(&outcome))
 }

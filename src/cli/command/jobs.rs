@@ -137,7 +137,6 @@ fn job_line(context: &Context, state_dir: &Path, job: &JobSummary) -> JobLine {
 fn progress_line(job: &JobSummary) -> Option<ProgressLine> {
     let progress = job.progress.as_ref()?;
     let (bytes_done, bytes_total) = progress.bytes();
-    let (logs_done, logs_total) = progress.logs();
     let now = clock::now();
     let elapsed = u64::try_from(now.0.saturating_sub(job.spec.started_at.0)).unwrap_or(0);
     let running = job.state == JobState::Running && bytes_done > 0 && elapsed > 0;
@@ -147,18 +146,7 @@ fn progress_line(job: &JobSummary) -> Option<ProgressLine> {
         .map(|rate| (bytes_total - bytes_done).saturating_mul(1000) / rate)
         .and_then(|left| i64::try_from(left).ok())
         .and_then(|left| time(Timestamp(now.0.saturating_add(left))));
-    Some(ProgressLine {
-        job: Some(job.id.to_string()),
-        phase: progress.phase,
-        bytes_done,
-        bytes_total,
-        logs_done,
-        logs_total,
-        steps_done: progress.steps_done,
-        steps_total: progress.steps_total,
-        bytes_per_s,
-        end_time,
-    })
+    Some(ProgressLine { job: Some(job.id.to_string()), bytes_per_s, end_time, ..ProgressLine::of(progress) })
 }
 
 /// A job. Its `progress` line follows.

@@ -206,8 +206,7 @@ fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) ->
     }
     let who = context.who();
     for kept in &plans {
-        let at = clock::now();
-        purge_backup(state_dir, kept, (&who, at), &context.settings.policy)?;
+        purge_backup(state_dir, kept, &who, clock::now(), &context.settings.policy)?;
         if args.json {
             JsonReport::new(out).line_of("kept", &line(context, kept, true))?;
         }

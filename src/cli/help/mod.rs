@@ -54,7 +54,6 @@ pub(super) fn with_short_overview(parser: Command) -> Command {
     parser.override_help(text)
 }
 
-/// Returns the text of a help topic.
 pub(super) fn topic(name: &str) -> Option<StyledStr> {
     match name {
         "json" => Some(JSON_REFERENCE.into()),

@@ -63,7 +63,6 @@ pub(crate) fn flush_keeping(out: &mut dyn Write, lines: usize) -> io::Result<()>
     out.flush()
 }
 
-/// A writer that leaves out marked parts.
 pub(in crate::cli) struct FoldingWriter<W> {
     out: W,
     mark: Option<&'static str>,

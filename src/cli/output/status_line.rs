@@ -115,7 +115,6 @@ impl Drop for HeartbeatGuard {
     }
 }
 
-/// Starts the heartbeat of a command.
 pub(in crate::cli) fn start(heartbeat: HeartbeatMode) -> HeartbeatGuard {
     let started = Instant::now();
     *screen() = Screen { line: Line::Empty, started, heartbeat: Some(heartbeat), next_beat: started + MAX_SILENCE };

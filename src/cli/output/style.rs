@@ -18,7 +18,6 @@ const USAGE_CELLS: usize = 20;
 pub(in crate::cli) struct Options {
     /// How often `-v` was given.
     pub(in crate::cli) verbosity: u8,
-    /// The streams that get color.
     pub(in crate::cli) color: Colored,
     /// Whether krescue's own symbols are replaced with ASCII.
     pub(in crate::cli) ascii: bool,
@@ -26,7 +25,6 @@ pub(in crate::cli) struct Options {
     pub(in crate::cli) columns: Option<usize>,
 }
 
-/// The streams that get color.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::cli) enum Colored {
     #[default]
@@ -75,7 +73,6 @@ pub(crate) enum Style {
 }
 
 impl Style {
-    /// Returns `text` in this style.
     pub(crate) fn paint<T: Display>(self, text: T) -> Styled<T> {
         Styled { style: self, text, colored: has_color() }
     }

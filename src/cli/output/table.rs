@@ -10,7 +10,6 @@ use super::fold::Foldable;
 use super::paragraph::{layout, width};
 use super::style::{heading, options};
 
-/// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Align {
     /// For names and text.

@@ -24,7 +24,6 @@ fn current() -> MutexGuard<'static, Option<Verdict>> {
     VERDICT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Writes a verdict as a paragraph.
 pub(crate) fn write(out: &mut dyn Write, style: Style, text: impl Display) -> io::Result<()> {
     write_styled(out, style, style.paint(text))
 }

@@ -19,7 +19,6 @@ use crate::plan::{LogDirPlan, PartitionPlan};
 /// How often the running job is polled.
 const TICK: Duration = Duration::from_millis(50);
 
-/// The result of a job.
 #[derive(Debug)]
 pub(in crate::cli) struct Applied {
     pub(in crate::cli) job: String,
@@ -50,9 +49,7 @@ impl Applied {
 
 /// Starts the job for a stored plan and waits for it. SIGINT and SIGTERM make it stop after its current step.
 ///
-/// # Errors
-///
-/// The job could not be started, or its folder could not be read. A job that fails is a result, not an error.
+/// A job that fails is a result, not an error.
 pub(in crate::cli) fn apply(
     context: &Context,
     token: Token,

@@ -25,7 +25,7 @@ use super::report::balance::{end_without_moves, write_balance};
 use super::report::findings::{write_next_step, write_repair_options};
 use super::report::{
     JsonLine, JsonReport, PartitionContents, PartitionPlanState, Parts, ProgressLine, Report, Summary, SummaryAdvice,
-    with_report,
+    TextReport,
 };
 use crate::check::verdict::StartVerdict;
 use crate::disk::release_free_memory;
@@ -48,7 +48,7 @@ use crate::ops::{Context, Exit, OpError};
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
 use crate::plan::saved_scan::SavedScanUse;
-use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::plan::{PlanKind, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::offline::effect::salvage_loses_records;
 use crate::present::offline::has_work;
@@ -117,12 +117,8 @@ impl<'a> PlanRun<'a> {
         }
     }
 
-    pub(super) fn run(mut self) -> Result<Exit, OpError> {
-        self.run_in_place()
-    }
-
     /// Runs the whole command, and leaves [`Self::sequel`] to the caller.
-    pub(super) fn run_in_place(&mut self) -> Result<Exit, OpError> {
+    pub(super) fn run(&mut self) -> Result<Exit, OpError> {
         let host = match self.open()? {
             ControlFlow::Continue(host) => host,
             ControlFlow::Break(exit) => return Ok(exit),
@@ -150,7 +146,7 @@ impl<'a> PlanRun<'a> {
             _ => Reading::AsBoot,
         };
         let line = host.run_line(self.context, self.request.command(), reading);
-        self.with_report(|report| Ok(report.run(&line)?))?;
+        self.report().run(&line)?;
         Ok(ControlFlow::Continue(host))
     }
 
@@ -197,7 +193,7 @@ impl<'a> PlanRun<'a> {
         let context = self.context;
         let request = self.request.clone();
         let purpose = self.purpose();
-        let mut printer = Printer::new(self, host);
+        let mut printer = Printer { run: self, host, balance: None };
         let mut planner = OfflinePlanner { context, host, purpose, earlier: None, observer: &mut printer };
         let prepared = planner.prepare(&request);
         match (prepared, printer.balance) {
@@ -232,7 +228,7 @@ impl<'a> PlanRun<'a> {
                 return self.apply(shown, stored);
             }
             PreparedPlan::Stored(_) if self.answers.apply => {
-                self.print_partitions(plan, |_, log| PartitionPlanState::without_job(log))?;
+                self.report().log_dirs(plan, Parts::Partitions, &|_, log| PartitionPlanState::without_job(log))?;
                 exit_without_job(host, plan)
             }
             _ => exit_of_shown(host, plan),
@@ -342,9 +338,7 @@ impl<'a> PlanRun<'a> {
         }
         match (next.text(), next.command()) {
             (Some(text), Some(command)) => error.hints.push(format!("{}: {command}", text.trim_end_matches('.'))),
-            (Some(text), None) if next.code.as_deref() != Some(error.code.name()) => {
-                error.hints.push(text);
-            }
+            (Some(text), None) if next.code.as_deref() != Some(error.code.name()) => error.hints.push(text),
             _ => {}
         }
         self.out.flush()?;
@@ -384,7 +378,7 @@ impl<'a> PlanRun<'a> {
         release_free_memory();
         let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
         let shown = PrintablePlan { host: &shown.host.refreshed(), ..shown };
-        self.print_partitions(plan, |dir, log| applied.reached(dir, log))?;
+        self.report().log_dirs(plan, Parts::Partitions, &|dir, log| applied.reached(dir, log))?;
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
         if let Some(cleanup) = self.cleanup
@@ -435,7 +429,7 @@ impl<'a> PlanRun<'a> {
         if summary.exit == Exit::Ok && self.unfixed_problems > 0 {
             summary.exit = Exit::Findings;
         }
-        self.with_report(|report| Ok(report.summary(shown.plan, &summary)?))?;
+        self.report().summary(shown.plan, &summary)?;
         Ok(summary.exit)
     }
 
@@ -464,7 +458,7 @@ impl<'a> PlanRun<'a> {
         run.kafka_version = plan.kafka_version.to_string();
         run.version_source.clone_from(&plan.version_source);
         run.now = plan.now.rfc3339();
-        self.with_report(|report| Ok(report.run(&run)?))
+        Ok(self.report().run(&run)?)
     }
 
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
@@ -483,12 +477,10 @@ impl<'a> PlanRun<'a> {
         if !self.json && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_))) {
             findings.retain(|(_, finding)| finding.severity > Severity::Routine);
         }
-        self.with_report(|report| {
-            for (dir, finding) in findings {
-                report.finding(dir.as_deref(), None, &finding)?;
-            }
-            Ok(report.log_dirs(plan, parts, &|_, _| PartitionPlanState::Planned)?)
-        })?;
+        for (dir, finding) in findings {
+            self.report().finding(dir.as_deref(), None, &finding)?;
+        }
+        self.report().log_dirs(plan, parts, &|_, _| PartitionPlanState::Planned)?;
         if !self.json {
             self.with_text(shown, |text| text.review())?;
         }
@@ -496,8 +488,7 @@ impl<'a> PlanRun<'a> {
         if !matches!(self.request, Request::Recover(_)) || start_warning(plan, &host.holders()).is_none() {
             self.print_skipped(&host.plan_ledger.measured(plan))?;
         }
-        let unit = host.candidate.unit.as_ref();
-        if let Some(unit) = unit
+        if let Some(unit) = &host.candidate.unit
             && has_work(plan)
             && !plan.beside_broker
             && !is_unattended()
@@ -530,15 +521,6 @@ impl<'a> PlanRun<'a> {
         Ok(())
     }
 
-    /// Prints the final state of each partition as JSON. Text has [`PlanText::result`] instead.
-    fn print_partitions(
-        &mut self,
-        plan: &RecoveryPlan,
-        reached: impl Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
-    ) -> Result<(), OpError> {
-        self.with_report(|report| Ok(report.log_dirs(plan, Parts::Partitions, &reached)?))
-    }
-
     /// Lets `write` print text for people. With `--json` it goes to standard error, where a failure is ignored.
     fn with_text(
         &mut self,
@@ -563,7 +545,7 @@ impl<'a> PlanRun<'a> {
     }
 
     pub(super) fn note(&mut self, text: &str) -> Result<(), OpError> {
-        self.with_report(|report| Ok(report.note(text)?))
+        Ok(self.report().note(text)?)
     }
 
     /// Names the way that loses less, for a plan that does not end with it as the next step.
@@ -584,8 +566,8 @@ impl<'a> PlanRun<'a> {
         Ok(())
     }
 
-    fn with_report(&mut self, f: impl FnOnce(&mut dyn Report) -> Result<(), OpError>) -> Result<(), OpError> {
-        with_report(self.json, self.out, f)
+    fn report(&mut self) -> Box<dyn Report + '_> {
+        if self.json { Box::new(JsonReport::new(self.out)) } else { Box::new(TextReport::new(self.out)) }
     }
 
     /// Once the plan is applied or has nothing to do, sets the sequel or names the change to the configuration.
@@ -627,12 +609,6 @@ struct Printer<'a, 'run> {
     balance: Option<BalanceReport>,
 }
 
-impl<'a, 'run> Printer<'a, 'run> {
-    fn new(run: &'a mut PlanRun<'run>, host: &'a Host) -> Self {
-        Self { run, host, balance: None }
-    }
-}
-
 impl Observer for Printer<'_, '_> {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
         follow(handle, |line| self.run.progress_line(line))
@@ -643,14 +619,13 @@ impl Observer for Printer<'_, '_> {
         if !self.run.json {
             return Ok(());
         }
-        self.run.with_report(|report| {
-            for dir in &plan.log_dirs {
-                for log in &dir.partitions {
-                    refusals(log).try_for_each(|finding| report.finding(Some(&dir.path), Some(log), finding))?;
-                }
+        let mut report = self.run.report();
+        for dir in &plan.log_dirs {
+            for log in &dir.partitions {
+                refusals(log).try_for_each(|finding| report.finding(Some(&dir.path), Some(log), finding))?;
             }
-            Ok(())
-        })
+        }
+        Ok(())
     }
 
     fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
@@ -744,6 +719,7 @@ fn prepare_unattended_step(run: &mut PlanRun<'_>, host: &Host) -> Result<Prepare
     let context = run.context;
     let request = run.request.clone();
     let purpose = run.purpose();
-    let mut planner = OfflinePlanner { context, host, purpose, earlier: None, observer: &mut Printer::new(run, host) };
+    let mut printer = Printer { run, host, balance: None };
+    let mut planner = OfflinePlanner { context, host, purpose, earlier: None, observer: &mut printer };
     planner.prepare(&request)?.ok_or_else(|| OpError::refused("there is nothing to plan"))
 }

@@ -142,11 +142,8 @@ impl PlanText<'_> {
                 paragraph(self.out, 0, text)?;
             }
         } else {
-            verdict::write(
-                self.out,
-                Style::Danger,
-                format!("Plan {} was not applied completely.", short_hash(self.hash)),
-            )?;
+            let text = format!("Plan {} was not applied completely.", short_hash(self.hash));
+            verdict::write(self.out, Style::Danger, text)?;
         }
         if !unfinished.is_empty() {
             let count = partition_count(unfinished.len());
@@ -174,8 +171,8 @@ impl PlanText<'_> {
     /// Returns the partitions that the plan changes and the job did not finish.
     fn unfinished(&self, applied: &Applied) -> Vec<String> {
         let of_dirs = self.plan.log_dirs.iter().flat_map(|dir| {
-            let logs = dir.partitions.iter();
-            logs.filter(move |log| is_changed(log) && applied.reached(dir, log) == PartitionPlanState::Unfinished)
+            let changed = dir.partitions.iter().filter(|log| is_changed(log));
+            changed.filter(move |log| applied.reached(dir, log) == PartitionPlanState::Unfinished)
         });
         of_dirs.map(|log| log.dir_name.clone()).collect()
     }

@@ -43,7 +43,6 @@ const TOTALS_RANK: usize = 8;
 /// For how many partitions the repair options are listed without `--verbose`.
 const MAX_REPAIR_TABLES: usize = 1;
 
-/// Returns the layout that `--verbose` selects.
 pub(in crate::cli) fn layout() -> FindingLayout {
     if output::verbose() { FindingLayout::Verbose } else { FindingLayout::Brief }
 }

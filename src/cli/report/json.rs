@@ -12,7 +12,9 @@ use super::line::{
     SummaryLine, path, range_lines, time,
 };
 use super::parts::{PartitionContents, Parts, Report, Summary};
+use crate::cli::output::write_json_line;
 use crate::disk::{RealStorage, Storage as _};
+use crate::engine::audit::action_lengths;
 use crate::log::Finding;
 use crate::ops::next_step::Proposal;
 use crate::ops::{ErrorCode, Exit, OpError};
@@ -70,8 +72,7 @@ impl<'a> JsonReport<'a> {
 
     /// Prints one line. A progress line is flushed, because the reader is waiting for it.
     pub(crate) fn line(&mut self, line: &JsonLine<'_>) -> io::Result<()> {
-        serde_json::to_writer(&mut *self.out, line)?;
-        self.out.write_all(b"\n")?;
+        write_json_line(self.out, line)?;
         match line {
             JsonLine::Progress(_) => self.out.flush(),
             _ => Ok(()),
@@ -86,8 +87,7 @@ impl<'a> JsonReport<'a> {
             #[serde(flatten)]
             fields: &'a T,
         }
-        serde_json::to_writer(&mut *self.out, &Tagged { kind, fields })?;
-        self.out.write_all(b"\n")
+        write_json_line(self.out, &Tagged { kind, fields })
     }
 }
 
@@ -111,7 +111,7 @@ impl Report for JsonReport<'_> {
                     self.finding(Some(&dir.path), None, finding)?;
                 }
                 for repair in &dir.mends {
-                    self.mend(dir, repair)?;
+                    self.repair(dir, repair)?;
                 }
             }
             for log in &dir.partitions {
@@ -233,14 +233,8 @@ impl JsonReport<'_> {
                 Verdict::Move(relocation) => relocation.freed,
                 _ => 0,
             },
-            to_dir: match &log.verdict {
-                Verdict::Move(relocation) => Some(path(&relocation.to)),
-                _ => None,
-            },
-            copied_bytes: match &log.verdict {
-                Verdict::Move(relocation) => relocation.copied_bytes,
-                _ => 0,
-            },
+            to_dir: log.verdict.relocation().map(|relocation| path(&relocation.to)),
+            copied_bytes: log.verdict.relocation().map_or(0, |relocation| relocation.copied_bytes),
             groups: match &log.verdict {
                 Verdict::Delete(deletion) => deletion.groups.as_deref(),
                 _ => None,
@@ -276,8 +270,8 @@ impl JsonReport<'_> {
 
     /// Prints a repair of the log dir itself, such as a rewritten checkpoint file, as a `step` line without a
     /// partition.
-    pub(crate) fn mend(&mut self, dir: &LogDirPlan, mend: &DirRepair) -> io::Result<()> {
-        let (action, from, to, new_name) = match mend {
+    fn repair(&mut self, dir: &LogDirPlan, repair: &DirRepair) -> io::Result<()> {
+        let (action, from, to, new_name) = match repair {
             DirRepair::Write { text, replaces, .. } => ("write", *replaces, Some(text.len() as u64), None),
             DirRepair::SetOwner { .. } => ("set_owner", None, None, None),
             DirRepair::RemoveDir { .. } => ("remove_dir", None, None, None),
@@ -287,30 +281,22 @@ impl JsonReport<'_> {
         self.line(&JsonLine::Step(StepLine {
             dir: path(&dir.path),
             partition: None,
-            file: mend.name(),
+            file: repair.name(),
             action,
             from,
             to,
             new_name,
-            quarantine: matches!(mend, DirRepair::Write { .. }),
-            reason: mend.reason(),
+            quarantine: matches!(repair, DirRepair::Write { .. }),
+            reason: repair.reason(),
         }))
     }
 
     fn step(&mut self, dir: &LogDirPlan, log: &PartitionPlan, step: &Step) -> io::Result<()> {
-        let (action, from, to, new_name) = match &step.action {
-            StepAction::Remove { len } => ("remove", Some(*len), None, None),
-            StepAction::SetLen { from, to } => ("set_len", Some(*from), Some(*to), None),
-            StepAction::Write { content, replaces } => ("write", *replaces, Some(content.len), None),
-            StepAction::CopyPart { len, replaces, .. } => ("copy_part", *replaces, Some(*len), None),
-            StepAction::Allocate { len, replaces } => ("allocate", *replaces, Some(*len), None),
-            StepAction::Rename { to } => ("rename", None, None, Some(to.as_str())),
-            StepAction::RemoveDir => ("remove_dir", None, None, None),
-            StepAction::Restore { kept, replaces } => ("restore", *replaces, Some(kept.len), None),
-            StepAction::Append { from, to, .. } => ("append", Some(*from), Some(*to), None),
-            StepAction::CopyOut { to, len, .. } => ("copy_out", None, Some(*len), to.to_str()),
-            StepAction::MoveDir { to, .. } => ("move_dir", None, None, to.to_str()),
-            StepAction::SetOwner { .. } => ("set_owner", None, None, None),
+        let (action, from, to) = action_lengths(&step.action);
+        let new_name = match &step.action {
+            StepAction::Rename { to } => Some(to.as_str()),
+            StepAction::CopyOut { to, .. } | StepAction::MoveDir { to, .. } => to.to_str(),
+            _ => None,
         };
         self.line(&JsonLine::Step(StepLine {
             dir: path(&dir.path),
@@ -327,8 +313,7 @@ impl JsonReport<'_> {
 
     /// Prints a finding of a partition that has no plan.
     pub(crate) fn log_finding(&mut self, log_dir: &Path, dir_name: &str, finding: &Finding) -> io::Result<()> {
-        let line = finding_line(Some(log_dir), Some(dir_name), finding);
-        self.line(&JsonLine::Finding(line))
+        self.line(&JsonLine::Finding(finding_line(Some(log_dir), Some(dir_name), finding)))
     }
 
     /// Prints a finding about a whole log dir.
@@ -430,7 +415,6 @@ fn totals(plan: &RecoveryPlan) -> PlanTotals {
     }
 }
 
-/// Returns how many steps an apply runs.
 fn applied_steps(plan: &RecoveryPlan) -> u64 {
     plan.partitions().filter(|log| log.verdict.is_applied()).map(|log| log.steps.len() as u64).sum()
 }
@@ -460,17 +444,9 @@ fn verdict_name(verdict: &Verdict) -> &'static str {
 /// Returns the reason why a partition stays unchanged.
 fn cause(verdict: &Verdict) -> Option<String> {
     match verdict {
-        Verdict::Nothing
-        | Verdict::Recover
-        | Verdict::Mend
-        | Verdict::TakeBack
-        | Verdict::Truncate(_)
-        | Verdict::Delete(_)
-        | Verdict::Salvage(_)
-        | Verdict::Move(_) => None,
-        Verdict::Ask(ask) if ask.accepted => None,
-        Verdict::Ask(_) => Some("Kafka would delete valid records".to_owned()),
+        Verdict::Ask(ask) if !ask.accepted => Some("Kafka would delete valid records".to_owned()),
         Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some(cause.clone()),
         Verdict::Skipped { why } => Some(why.clone()),
+        _ => None,
     }
 }

@@ -10,7 +10,7 @@ use crate::check::health::Writes;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
 use crate::check::verdict::{Label, StartVerdict};
-use crate::engine::Phase;
+use crate::engine::{Phase, Progress};
 use crate::log::{Correction, Damage, FindingCode, Severity};
 use crate::ops::next_step::Proposal;
 use crate::plan::loss::LossAccount;
@@ -225,6 +225,26 @@ pub(crate) struct ProgressLine {
     pub(crate) bytes_per_s: Option<u64>,
     /// The expected time of the end.
     pub(crate) end_time: Option<String>,
+}
+
+impl ProgressLine {
+    /// Returns the counters, without a job, a rate or an end time.
+    pub(crate) fn of(progress: &Progress) -> Self {
+        let (bytes_done, bytes_total) = progress.bytes();
+        let (logs_done, logs_total) = progress.logs();
+        Self {
+            job: None,
+            phase: progress.phase,
+            bytes_done,
+            bytes_total,
+            logs_done,
+            logs_total,
+            steps_done: progress.steps_done,
+            steps_total: progress.steps_total,
+            bytes_per_s: None,
+            end_time: None,
+        }
+    }
 }
 
 /// The last line of a run, even after an error. If the command made a plan, the line also has its totals.

@@ -9,10 +9,6 @@ mod progress;
 pub(super) mod startup;
 mod text;
 
-use std::io;
-
-use crate::ops::OpError;
-
 pub(super) use crate::present::offline::PartitionPlanState;
 pub(super) use json::{JsonLine, JsonReport};
 pub(super) use line::{
@@ -22,12 +18,3 @@ pub(super) use line::{
 pub(super) use parts::{PartitionContents, Parts, Report, Summary};
 pub(super) use progress::ProgressReport;
 pub(super) use text::{MAX_NAMES, TextReport, write_lines};
-
-/// Lets `f` report as JSON lines or as text.
-pub(super) fn with_report(
-    json: bool,
-    out: &mut dyn io::Write,
-    f: impl FnOnce(&mut dyn Report) -> Result<(), OpError>,
-) -> Result<(), OpError> {
-    if json { f(&mut JsonReport::new(out)) } else { f(&mut TextReport::new(out)) }
-}

@@ -10,7 +10,6 @@ use crate::plan::preflight::Problem;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
 use crate::present::offline::PartitionPlanState;
 
-/// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::cli) struct Summary {
     /// The plan's full hash; `None` where nothing was planned.
@@ -18,7 +17,6 @@ pub(in crate::cli) struct Summary {
     /// Whether the plan is in the store.
     pub(in crate::cli) stored: bool,
     pub(in crate::cli) exit: Exit,
-    /// The job's id, if one ran.
     pub(in crate::cli) job: Option<String>,
     /// The bytes that a cleanup was measured to free.
     pub(in crate::cli) freed: Option<u64>,
@@ -55,7 +53,6 @@ pub(in crate::cli) trait Report {
     ) -> io::Result<()>;
     /// Prints a finding of a partition, of a log dir (`log` is `None`) or of the host (`dir` is `None`).
     fn finding(&mut self, dir: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()>;
-    /// Prints a problem that `preflight` found.
     fn problem(&mut self, problem: &Problem) -> io::Result<()>;
     /// Prints a message for people. With `--json` it goes to standard error.
     fn note(&mut self, text: &str) -> io::Result<()>;
@@ -72,7 +69,6 @@ pub(in crate::cli) enum PartitionContents {
     Steps,
 }
 
-/// Which parts of a plan are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::cli) enum Parts {
     /// The log dirs, the partitions, their findings, and their segments or steps.

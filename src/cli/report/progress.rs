@@ -88,7 +88,6 @@ fn with_bar(line: &ProgressLine, text: &str) -> String {
 /// Returns the counters, with the rate and the estimated end time after `elapsed`.
 fn line_of(progress: &Progress, elapsed: Duration) -> ProgressLine {
     let (bytes_done, bytes_total) = progress.bytes();
-    let (logs_done, logs_total) = progress.logs();
     let ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
     let bytes_per_s = (ms > 0 && bytes_done > 0)
         .then(|| u64::try_from(u128::from(bytes_done) * 1000 / u128::from(ms)).ok())
@@ -99,18 +98,7 @@ fn line_of(progress: &Progress, elapsed: Duration) -> ProgressLine {
     let end_time = left_ms
         .and_then(|left| i64::try_from(left).ok())
         .and_then(|left| time(Timestamp(clock::now().0.saturating_add(left))));
-    ProgressLine {
-        job: None,
-        phase: progress.phase,
-        bytes_done,
-        bytes_total,
-        logs_done,
-        logs_total,
-        steps_done: progress.steps_done,
-        steps_total: progress.steps_total,
-        bytes_per_s,
-        end_time,
-    }
+    ProgressLine { bytes_per_s, end_time, ..ProgressLine::of(progress) }
 }
 
 /// Returns the counters as a sentence.

@@ -14,6 +14,7 @@ use crate::cli::output::{self, Align, Foldable, Style, Table, detail, dim, group
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
+use crate::present::findings::path_of;
 use crate::present::offline::partition::{planned_text, steps_text};
 use crate::present::offline::{PartitionPlanState, is_changed};
 use crate::present::partition_text::partition_count;
@@ -90,16 +91,13 @@ impl Report for TextReport<'_> {
     }
 
     fn problem(&mut self, problem: &Problem) -> io::Result<()> {
-        let finding = &problem.finding;
-        let mut path = problem.dir.clone().unwrap_or_default();
-        path.extend(problem.partition.as_deref());
-        path.extend(finding.file.as_deref().filter(|file| *file != "."));
+        let path = path_of(problem);
         let place = match problem.line {
             _ if path.as_os_str().is_empty() => None,
             Some(line) => Some(format!("{}, line {line}", path.display())),
             None => Some(path.display().to_string()),
         };
-        write_finding_at(self.out, 0, finding, place)
+        write_finding_at(self.out, 0, &problem.finding, place)
     }
 
     fn note(&mut self, text: &str) -> io::Result<()> {

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
-use crate::disk::{CopyRange, DiskEntryKind, DiskError, FileStat, ListedEntry, Ownership, ReadAt, Storage};
+use super::run::lock;
+use crate::disk::{CopyRange, DiskEntryKind, DiskError, FileStat, ListedEntry, Ownership, ReadAt, Storage, if_exists};
 
 /// With more changed files and directories than this, one sync of each volume is faster.
 const MAX_PATHS: usize = 256;
@@ -28,7 +29,7 @@ impl<'a> ChangedFiles<'a> {
     pub(super) fn add_log_dir(&self, log_dir: &Path) -> Result<(), DiskError> {
         let mut dirs = vec![log_dir.to_owned()];
         while let Some(dir) = dirs.pop()
-            && self.lock().is_some()
+            && lock(&self.paths).is_some()
         {
             for entry in self.storage.list(&dir)? {
                 match entry.stat.kind {
@@ -45,29 +46,22 @@ impl<'a> ChangedFiles<'a> {
 
     /// Makes the changes so far durable. If they are many, it syncs the `volumes`.
     pub(super) fn sync<'p>(&self, mut volumes: impl Iterator<Item = &'p PathBuf>) -> Result<(), DiskError> {
-        let Some(paths) = self.lock().replace(BTreeSet::new()) else {
+        let Some(paths) = lock(&self.paths).replace(BTreeSet::new()) else {
             return volumes.try_for_each(|path| {
                 self.storage.sync_volume(path).map(|()| tracing::debug!(target: "engine", ?path, "Synced a volume"))
             });
         };
         // A file comes before its directory.
         for path in paths.iter().rev() {
-            match self.storage.sync_file(path) {
-                Err(error) if error.is_not_found() => {}
-                synced => synced?,
-            }
+            if_exists(self.storage.sync_file(path))?;
             tracing::debug!(target: "engine", ?path, "Synced a path");
         }
         Ok(())
     }
 
-    fn lock(&self) -> MutexGuard<'_, Option<BTreeSet<PathBuf>>> {
-        self.paths.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Notes a file or directory, and the directory that names it.
     fn note(&self, path: &Path) {
-        let mut paths = self.lock();
+        let mut paths = lock(&self.paths);
         if let Some(paths) = paths.as_mut() {
             paths.extend(path.ancestors().take(2).map(Path::to_owned));
         }
@@ -76,7 +70,7 @@ impl<'a> ChangedFiles<'a> {
 
     /// Notes that `path` is gone. What had changed below it is now below `to`, if it was renamed.
     fn note_gone(&self, path: &Path, to: Option<&Path>) {
-        if let Some(paths) = self.lock().as_mut() {
+        if let Some(paths) = lock(&self.paths).as_mut() {
             let gone: Vec<_> = paths.extract_if(.., |known| known.starts_with(path)).collect();
             let below = gone.iter().filter_map(|known| known.strip_prefix(path).ok());
             paths.extend(below.filter(|rest| !rest.as_os_str().is_empty()).filter_map(|rest| Some(to?.join(rest))));

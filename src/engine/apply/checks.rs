@@ -17,12 +17,12 @@ use super::changed_files::ChangedFiles;
 use super::evacuation::{check_targets, lock_targets};
 use super::relocation::is_moved_name;
 use super::repair::{check_repairs, entry_path, is_new_name};
-use super::resume::{AppliedSteps, StampStrictness, StepMatcher, check_resumed_dir};
-use super::run::is_failed_dir;
-use super::space::{JobPlaces, check_space};
+use super::resume::{AppliedSteps, StepMatcher, check_resumed_dir};
+use super::run::{is_failed_dir, lock};
+use super::space::{JobPlaces, applied, check_space};
 use super::stamps::{check_log_dir, check_names, check_partition};
 use crate::disk::{
-    LockError, LockState, LogDirListing, LogDirLock, NamedBy, NewOwner, RealStorage, Storage, Volume, files,
+    LockError, LockState, LogDirListing, LogDirLock, NamedBy, NewOwner, RealStorage, Storage, Volume, files, if_exists,
     is_log_dir, lock_state, map_while_waiting, may_give_to_group, not_a_log_dir_text, users_in, writers_in,
 };
 use crate::engine::backup::journal::JournalContents;
@@ -133,17 +133,14 @@ pub(in crate::engine) fn check_and_lock(
         };
         let (done, device) = check_log(storage, dir, plan, interrupted)?;
         if let Some(device) = device {
-            let mut devices = devices.lock().unwrap_or_else(PoisonError::into_inner);
-            devices.insert((dir.path.as_path(), plan.dir_name.as_str()), device);
+            lock(&devices).insert((dir.path.as_path(), plan.dir_name.as_str()), device);
         }
         if !done.is_none() {
-            let log = (dir.path.clone(), plan.dir_name.clone());
-            let mut resumed = resumed.lock().unwrap_or_else(PoisonError::into_inner);
-            resumed.insert(log, done);
+            lock(&resumed).insert((dir.path.clone(), plan.dir_name.clone()), done);
         }
         Ok::<(), String>(())
     })?;
-    check_scan(state_dir, stored, interrupted.is_some()).map_err(|problem| with_replan_hint(&problem))?;
+    check_scan(state_dir, stored, interrupted.is_some()).map_err(with_replan_hint)?;
     let devices = devices.into_inner().unwrap_or_else(PoisonError::into_inner);
     check_space(storage, plan, places, &devices).map_err(|obstacle| obstacle.text)?;
     let sync_paths = sync_paths(storage, plan, &devices, &volumes, quarantine.as_deref())?;
@@ -166,7 +163,7 @@ pub(in crate::engine) fn is_changed(dir: &LogDirPlan) -> bool {
         || dir.arrival.is_some()
         || dir.departure.is_some()
         || dir.undo.as_ref().is_some_and(|undo| *undo != DirUndo::default())
-        || dir.partitions.iter().any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
+        || applied(dir).next().is_some()
 }
 
 /// Refuses a plan that changes a directory which is not provably a log dir.
@@ -261,10 +258,7 @@ fn check_not_in_use(all: &[PathBuf]) -> Result<(), String> {
     for dir in all {
         if let Ok(LockState::Held { pid }) = lock_state(dir) {
             // The kernel reports no pid for the kind of lock that krescue takes, so look for a process with open files.
-            let pid = pid.or_else(|| {
-                let writers = writers_in(std::slice::from_ref(dir));
-                writers.first().map(|writer| writer.pid)
-            });
+            let pid = pid.or_else(|| writers_in(std::slice::from_ref(dir)).first().map(|writer| writer.pid));
             let holder = LockError::Held { dir: dir.clone(), pid };
             return Err(format!("{holder}: stop it first"));
         }
@@ -288,12 +282,8 @@ fn lock_all(
     owner: NewOwner,
     notes: &mut Vec<String>,
 ) -> Result<Vec<LogDirLock>, String> {
-    let changed: Vec<PathBuf> = plan
-        .log_dirs
-        .iter()
-        .filter(|dir| is_changed(dir))
-        .filter_map(|dir| std::fs::canonicalize(&dir.path).ok())
-        .collect();
+    let changed = plan.log_dirs.iter().filter(|dir| is_changed(dir));
+    let changed: Vec<PathBuf> = changed.filter_map(|dir| std::fs::canonicalize(&dir.path).ok()).collect();
     let mut locks = Vec::new();
     for dir in all.iter().filter(|dir| needs_lock(storage, dir, &changed)) {
         match LogDirLock::acquire_for(storage, dir, owner) {
@@ -357,7 +347,7 @@ pub(super) fn check_unchanged(
         None => check_log_dir(&dir.path, &dir.stamps, &stamps(&listing)),
         Some(_) => check_resumed_dir(storage, dir, &listing),
     };
-    unchanged.and_then(|()| check_names(&listing, known)).map_err(|error| with_replan_hint(&error.message()))
+    unchanged.and_then(|()| check_names(&listing, known)).map_err(with_replan_hint)
 }
 
 /// Checks that a partition matches the plan. Returns the steps that an interrupted run applied.
@@ -376,20 +366,12 @@ pub(super) fn applied_steps(
     if interrupted.is_some() && plan.is_compaction() {
         // A resumed compaction reads the keys again to see what is left to do, so no step counts as applied.
         let resumed = super::compaction::check_resumed(storage, &path, plan);
-        return resumed.map(|()| AppliedSteps::default()).map_err(|error| with_replan_hint(&error.message()));
+        return resumed.map(|()| AppliedSteps::default()).map_err(with_replan_hint);
     }
     // A moved partition stays unchanged until its copy is in place.
     let may_be_done = unchanged.is_err() || matches!(plan.verdict, Verdict::Move(_));
     let done = if interrupted.is_some() && has_steps && may_be_done {
-        let steps = StepMatcher {
-            storage,
-            dir: path,
-            plan,
-            backups: None,
-            final_stamps: None,
-            identity: StampStrictness::Same,
-        };
-        steps.done().inspect(|done| {
+        StepMatcher::resuming(storage, &dir.path, plan).done().inspect(|done| {
             tracing::debug!(
                 target: "engine",
                 dir = ?plan.dir_name, applied = done.count(), planned = plan.steps.len(),
@@ -399,7 +381,7 @@ pub(super) fn applied_steps(
     } else {
         unchanged.map(|()| AppliedSteps::default())
     };
-    done.map_err(|error| with_replan_hint(&error.message()))
+    done.map_err(with_replan_hint)
 }
 
 /// Checks that a partition matches the plan and that its steps are permitted. Returns the steps that an interrupted run
@@ -415,10 +397,9 @@ fn check_log(
         return Ok((done, None));
     }
     let path = dir.path.join(&plan.dir_name);
-    let stat = match storage.stat(&path) {
+    let Some(stat) = if_exists(storage.stat(&path)).map_err(|error| error.message())? else {
         // An interrupted run removed it, or an undo will recreate it on the log dir's volume.
-        Err(error) if error.is_not_found() => return Ok((done, None)),
-        stat => stat.map_err(|error| error.message())?,
+        return Ok((done, None));
     };
     let left: Vec<&Step> = done.pending(&plan.steps).collect();
     check_log_permissions(storage, &dir.path, &plan.dir_name, &left)?;
@@ -427,7 +408,7 @@ fn check_log(
     Ok((done, (!is_link).then_some(stat.device)))
 }
 
-fn with_replan_hint(text: &str) -> String {
+pub(super) fn with_replan_hint(text: impl std::fmt::Display) -> String {
     format!("{text}: create a new plan")
 }
 
@@ -450,11 +431,9 @@ fn sync_paths(
             let device = super::space::device_of(&dir.path).unwrap_or(volume.device);
             paths.insert(device, dir.path.clone());
         }
-        let changed = dir.partitions.iter().filter(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
-        for plan in changed {
+        for plan in applied(dir) {
             if let Some(device) = devices.get(&(dir.path.as_path(), plan.dir_name.as_str())) {
-                let path = || dir.path.join(&plan.dir_name);
-                paths.entry(*device).or_insert_with(path);
+                paths.entry(*device).or_insert_with(|| dir.path.join(&plan.dir_name));
             }
         }
         // The recovery points and the marker also vouch for partitions that need no step.
@@ -462,11 +441,9 @@ fn sync_paths(
             |log: &&PartitionPlan| dir.hand_over != HandOver::None && log.verdict.reaches_end() && log.steps.is_empty();
         for plan in dir.partitions.iter().filter(is_handed_over) {
             let path = dir.path.join(&plan.dir_name);
-            let stat = match storage.stat(&path) {
-                Err(error) if error.is_not_found() => continue,
-                stat => stat.map_err(|error| error.message())?,
-            };
-            paths.entry(stat.device).or_insert(path);
+            if let Some(stat) = if_exists(storage.stat(&path)).map_err(|error| error.message())? {
+                paths.entry(stat.device).or_insert(path);
+            }
         }
     }
     if let Some(quarantine) = quarantine
@@ -481,7 +458,6 @@ fn sync_paths(
     Ok(paths)
 }
 
-/// A reason why a job would refuse a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ApplyObstacle {
     /// The cause and its remedy, in lower case and without a final period.
@@ -521,8 +497,7 @@ pub(crate) fn check_obstacles(
     for dir in &plan.log_dirs {
         check_volume(dir, Volume::of(&dir.path).ok().as_ref(), &mut Vec::new())?;
         check_dir_permissions(dir)?;
-        let logs: Vec<_> =
-            dir.partitions.iter().filter(|log| log.verdict.is_applied() && !log.steps.is_empty()).collect();
+        let logs: Vec<_> = applied(dir).collect();
         let checked = map_while_waiting(&logs, |log| {
             let path = dir.path.join(&log.dir_name);
             let device = RealStorage.stat(&path).ok()?.device;

@@ -11,10 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use super::checks::LockedPlan;
 use super::failure::ApplyFailure;
 use super::partition::{ApplyShared, PartitionApply};
-use super::run::{ApplyJob, LogSlot, lock};
+use super::run::{ApplyJob, LogSlot};
 use crate::disk::{Volume, VolumeSpace, pool_of};
 use crate::format::quantity::size_text;
 use crate::plan::cleanup::DeletionTotals;
@@ -67,23 +66,23 @@ impl<'s, 'a> CleanupPieces<'s, 'a> {
         let mut waiting = Vec::new();
         let mut meters = BTreeMap::new();
         for slot in slots {
-            let mut log = lock(&slot.2);
+            let mut log = slot.lock();
             let of_log_dir = pool_of(log.log_dir).unwrap_or_default();
             let pool = pool_of(&log.dir).unwrap_or(of_log_dir);
             let path = if pool == of_log_dir { log.log_dir } else { log.dir.as_path() };
             meters.entry(pool).or_insert_with(|| SpaceMeter::start(path, quarantine));
-            if deletion(slot.1).is_some() {
+            if deletion(slot.plan).is_some() {
                 log.split_stages(if quarantine.is_some() { usize::MAX } else { 1 });
             }
             let stages = log.stage_sizes();
             waiting.push(WaitingPartition { slot, pool, stages });
         }
-        waiting.order_by_key(|log| deletion(log.slot.1).map(|deletion| deletion.cost));
+        waiting.order_by_key(|log| deletion(log.slot.plan).map(|deletion| deletion.cost));
         Self { waiting, meters }
     }
 
     /// Applies all stages, unless a piece frees no space.
-    pub(super) fn apply(&mut self, job: &ApplyJob<'a>, ready: &LockedPlan) -> Result<(), ApplyFailure> {
+    pub(super) fn apply(&mut self, job: &ApplyJob<'a>) -> Result<(), ApplyFailure> {
         let shared = &job.shared;
         let has_backup = shared.quarantine.root.is_some();
         let mut limit = MIN_MEASURED;
@@ -101,9 +100,9 @@ impl<'s, 'a> CleanupPieces<'s, 'a> {
                     slots.push(log.slot);
                 }
             }
-            job.in_parallel(&slots, ready, |_, log, _| log.back_up_stage(shared))?;
+            job.in_parallel(&slots, |slot| slot.lock().back_up_stage(shared))?;
             if has_backup {
-                job.sync(ready)?;
+                job.sync()?;
                 shared.journal.sync()?;
             }
             for (pool, promised) in promises {
@@ -111,11 +110,11 @@ impl<'s, 'a> CleanupPieces<'s, 'a> {
                     meter.promise(promised);
                 }
             }
-            job.run_stage(&slots, ready)?;
-            job.sync(ready)?;
-            self.waiting.retain(|log| !lock(&log.slot.2).is_done());
+            job.run_stage(&slots)?;
+            job.sync()?;
+            self.waiting.retain(|log| !log.slot.lock().is_done());
             let loses_records =
-                self.waiting.iter().filter_map(|log| deletion(log.slot.1)).any(|deletion| deletion.lost_bytes > 0);
+                self.waiting.iter().filter_map(|log| deletion(log.slot.plan)).any(|deletion| deletion.lost_bytes > 0);
             if self.waiting.iter().flat_map(|log| &log.stages).any(|stage| stage.allocated > 0) {
                 self.meters.values_mut().flatten().try_for_each(|meter| meter.confirm(shared, loses_records))?;
             }

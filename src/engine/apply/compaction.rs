@@ -29,7 +29,8 @@ use super::run::ApplyJob;
 use super::space::existing_ancestor;
 use super::stamps::{StampError, changed};
 use crate::disk::{
-    CopyRange, DiskAction, DiskError, Ownership, ReadOptions, Storage, Volume, VolumeSpace, append_to_file, pool_of,
+    CopyRange, DiskAction, DiskError, Ownership, ReadOptions, Storage, Volume, VolumeSpace, append_to_file, if_exists,
+    pool_of,
 };
 use crate::engine::audit::PartitionAudit;
 use crate::engine::backup::quarantine::with_suffix;
@@ -38,7 +39,7 @@ use crate::engine::compaction::{
 };
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::dir_facts::read_whole;
-use crate::engine::{JobEvent, LogState, Phase};
+use crate::engine::{LogState, Phase};
 use crate::format::file_name::{
     CLEANED_SUFFIX, FileKind, META_PROPERTIES, PartitionFile, leading_offset, segment_file_name,
 };
@@ -46,7 +47,7 @@ use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::size_text;
 use crate::log::SegmentLimits;
 use crate::plan::cleanup::{CompactionNeed, SegmentRewrite, guard_name, guarded_segment};
-use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan, Step, StepAction, Verdict};
+use crate::plan::{PartitionPlan, RecoveryPlan, Step, StepAction, Verdict};
 use crate::terms::{CommandLine, Offset, limits};
 
 /// The folder of the staged segments in the state dir.
@@ -64,7 +65,6 @@ impl From<CompactionError> for ApplyFailure {
     }
 }
 
-/// The compactions of one job.
 pub(super) struct Compactions<'a> {
     logs: Vec<PartitionCompaction<'a>>,
     /// A meter for each volume, by its pool.
@@ -73,7 +73,7 @@ pub(super) struct Compactions<'a> {
 
 struct PartitionCompaction<'a> {
     dir_index: usize,
-    log_dir: &'a LogDirPlan,
+    log_dir: &'a Path,
     plan: &'a PartitionPlan,
     dir: PathBuf,
     audit: PartitionAudit<'a>,
@@ -82,15 +82,9 @@ struct PartitionCompaction<'a> {
 impl<'a> Compactions<'a> {
     pub(super) fn of(plan: &'a RecoveryPlan) -> Self {
         let logs = plan.compactions().into_iter().filter_map(|(dir_index, log)| {
-            let log_dir = plan.log_dirs.get(dir_index)?;
-            let dir = log_dir.path.join(&log.dir_name);
-            Some(PartitionCompaction {
-                dir_index,
-                log_dir,
-                plan: log,
-                dir,
-                audit: PartitionAudit::new(&log_dir.path, log),
-            })
+            let log_dir = &plan.log_dirs.get(dir_index)?.path;
+            let dir = log_dir.join(&log.dir_name);
+            Some(PartitionCompaction { dir_index, log_dir, plan: log, dir, audit: PartitionAudit::new(log_dir, log) })
         });
         Self { logs: logs.collect(), meters: BTreeMap::new() }
     }
@@ -126,9 +120,9 @@ impl<'a> Compactions<'a> {
             log.prepare(job)?;
         }
         for log in &mut self.logs {
-            job.emit_state(log.log_dir, log.plan, LogState::Applying);
+            shared.emit_state(log.dir_index, log.plan, LogState::Applying);
             log.compact(job, self.meters.get_mut(&pool_of(&log.dir)).and_then(Option::as_mut))?;
-            job.emit_state(log.log_dir, log.plan, LogState::Done);
+            shared.emit_state(log.dir_index, log.plan, LogState::Done);
         }
         self.meters.values_mut().flatten().try_for_each(|meter| meter.settle(shared))
     }
@@ -151,11 +145,8 @@ impl<'a> PartitionCompaction<'a> {
             }
         }
         for step in self.plan.steps.iter().filter(|step| SegmentRewrite::of_step(step).is_none()) {
-            if let StepAction::Remove { .. } = step.action {
-                match storage.remove(&self.dir.join(&step.file)) {
-                    Err(error) if error.is_not_found() => {}
-                    removed => removed?,
-                }
+            if is_removal(step) {
+                if_exists(storage.remove(&self.dir.join(&step.file)))?;
             }
             self.record(&job.shared, step);
         }
@@ -175,11 +166,8 @@ impl<'a> PartitionCompaction<'a> {
         let counter = context.dir(self.dir_index).map_or(options.counter, |counters| &counters.bytes_done);
         let counting = CompactionReader { options: ReadOptions { counter, ..options }, ..reader };
         context.enter(Phase::Scanning);
-        let survey = CompactionSurvey::for_compaction(
-            &counting,
-            ReadBounds { end, ..ReadBounds::WHOLE_LOG },
-            ReadGoal::EVERYTHING,
-        )?;
+        let bounds = ReadBounds { end, ..ReadBounds::WHOLE_LOG };
+        let survey = CompactionSurvey::for_compaction(&counting, bounds, ReadGoal::EVERYTHING)?;
         context.enter(Phase::Applying);
         let steps = self.plan.steps.iter();
         let mut steps = steps.filter_map(|step| Some((SegmentRewrite::of_step(step)?, step))).peekable();
@@ -223,13 +211,7 @@ impl<'a> PartitionCompaction<'a> {
     fn record(&mut self, shared: &ApplyShared<'_>, step: &'a Step) {
         tracing::debug!(target: "engine", dir = ?self.plan.dir_name, file = ?step.file, "Applied a step");
         self.audit.add(step, None, None);
-        shared.context.count_step();
-        shared.context.emit(JobEvent::Step {
-            log_dir: self.log_dir.path.clone(),
-            dir_name: self.plan.dir_name.clone(),
-            file: step.file.clone(),
-            reason: step.reason.clone(),
-        });
+        shared.emit_step(self.log_dir, self.plan, step);
     }
 }
 
@@ -240,7 +222,7 @@ fn unplanned(path: &Path) -> ApplyFailure {
 /// Checks that only an interrupted run of `plan` has changed the partition in `dir`. Such a run adds no byte to a
 /// segment, and leaves the other files as they are, apart from the indexes and the stale files.
 pub(super) fn check_resumed(storage: &dyn Storage, dir: &Path, plan: &PartitionPlan) -> Result<(), StampError> {
-    let listed = storage.list(dir).map_err(StampError::Disk)?;
+    let listed = storage.list(dir)?;
     let rewrites: BTreeMap<_, _> = plan.rewrites().into_iter().map(|rewrite| (rewrite.base_offset, rewrite)).collect();
     let is_guarded = |base_offset| listed.iter().any(|file| guarded_segment(&file.name) == Some(base_offset));
     let is_disposable = |name: &str| match PartitionFile::parse(name) {
@@ -573,10 +555,8 @@ impl SegmentSwap<'_> {
     /// the path or the inode, which change when the log dir is copied to a larger volume.
     fn staged_path(&self) -> Result<PathBuf, DiskError> {
         let path = self.dir.with_file_name(META_PROPERTIES);
-        let meta = match read_whole(self.storage, &path, limits::PROPERTIES_FILE.bytes()) {
-            Err(error) if error.is_not_found() => None,
-            read => MetaProperties::parse(&read?).ok(),
-        };
+        let bytes = if_exists(read_whole(self.storage, &path, limits::PROPERTIES_FILE.bytes()))?;
+        let meta = bytes.and_then(|bytes| MetaProperties::parse(&bytes).ok());
         let (cluster, node) = meta.map_or((None, None), |meta| (meta.cluster_id, meta.node_id));
         let partition = self.dir.file_name().unwrap_or_default().display();
         let identity = format!("{}/{}/{partition}", cluster.unwrap_or_default(), node.unwrap_or(-1));

@@ -8,7 +8,7 @@ use std::path::Path;
 use super::checks::is_changed;
 use super::partition::ApplyShared;
 use super::repair::apply_repair;
-use crate::disk::{DiskError, LogDirListing, Ownership, Storage};
+use crate::disk::{DiskError, LogDirListing, Ownership, Storage, if_exists};
 use crate::engine::EngineError;
 use crate::engine::backup::journal::{CheckpointBackup, DirBackups, Journal, JournalLine};
 use crate::engine::backup::quarantine::{QuarantineDir, RemovedRange, restore_to_temp, verify_backup, with_suffix};
@@ -38,10 +38,8 @@ pub(in crate::engine) fn back_up_dir_files(
     }
     let keep = |name: &str| -> Result<Option<SavedFile>, DiskError> {
         let path = plan.path.join(name);
-        let stat = match storage.stat(&path) {
-            Ok(stat) => stat,
-            Err(error) if error.is_not_found() => return Ok(None),
-            Err(error) => return Err(error),
+        let Some(stat) = if_exists(storage.stat(&path))? else {
+            return Ok(None);
         };
         let stamp = stamp(name, &stat);
         let cut = RemovedRange {
@@ -70,14 +68,13 @@ pub(in crate::engine) fn back_up_dir_files(
 
 /// Returns the name and content of every checkpoint write. A truncation may write the recovery points twice.
 pub(in crate::engine) fn written_checkpoints(plan: &LogDirPlan) -> Vec<(String, StepContent)> {
-    let lowered = plan.lowered.as_ref();
-    let points = lowered.and_then(|lowered| lowered.recovery_points.as_ref());
-    let points = points.map(|points| {
-        let content = StepContent::new(encode(points));
-        (RECOVERY_POINT_CHECKPOINT.to_owned(), content)
-    });
     let mut all = checkpoints(plan);
-    all.extend(points.filter(|points| !checkpoints(plan).contains(points)));
+    if let Some(points) = plan.lowered.as_ref().and_then(|lowered| lowered.recovery_points.as_ref()) {
+        let lowered = (RECOVERY_POINT_CHECKPOINT.to_owned(), StepContent::new(encode(points)));
+        if !all.contains(&lowered) {
+            all.push(lowered);
+        }
+    }
     all.extend(plan.arrival.iter().flat_map(moved_checkpoints));
     all
 }
@@ -91,10 +88,7 @@ fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, 
         (CLEANER_CHECKPOINT, &moved.cleaner_offsets),
     ]
     .into_iter()
-    .filter_map(|(name, entries)| {
-        let entries = entries.as_ref()?;
-        Some((name.to_owned(), StepContent::new(encode(entries))))
-    })
+    .filter_map(|(name, entries)| Some((name.to_owned(), StepContent::new(encode(entries.as_ref()?)))))
 }
 
 /// Returns the name and final content of each checkpoint that the apply writes.
@@ -129,11 +123,9 @@ fn encode(entries: &[CheckpointEntry]) -> Vec<u8> {
 /// it may truncate more.
 fn remove_marker(storage: &dyn Storage, log_dir: &Path) -> Result<(), DiskError> {
     tracing::debug!(target: "engine", ?log_dir, "Removing the clean shutdown marker");
-    match storage.remove(&log_dir.join(CLEAN_SHUTDOWN_MARKER)) {
-        // An interrupted run may already have removed it.
-        Err(error) if !error.is_not_found() => Err(error),
-        _ => storage.sync_dir(log_dir),
-    }
+    // An interrupted run may already have removed it.
+    if_exists(storage.remove(&log_dir.join(CLEAN_SHUTDOWN_MARKER)))?;
+    storage.sync_dir(log_dir)
 }
 
 /// Durably takes the broker epoch out of the marker before a replica is shortened. This needs no free space.
@@ -175,8 +167,7 @@ pub(in crate::engine) fn finish_log_dir(shared: &ApplyShared<'_>, plan: &LogDirP
         storage.sync_file(&marker)?;
         storage.sync_dir(&plan.path)?;
     }
-    let late = plan.undo.iter().flat_map(|undo| &undo.late);
-    for step in late {
+    for step in plan.undo.iter().flat_map(|undo| &undo.late) {
         revert_file(storage, &plan.path, step)?;
     }
     if !is_changed(plan) {
@@ -186,11 +177,14 @@ pub(in crate::engine) fn finish_log_dir(shared: &ApplyShared<'_>, plan: &LogDirP
     Ok(journal.write(&JournalLine::DirLeft { dir: plan.path.clone(), stamps: stamps(&listing) })?)
 }
 
+/// Returns the steps of an undo on the top-level files of a log dir.
+pub(super) fn undo_steps(plan: &LogDirPlan) -> impl Iterator<Item = &Step> {
+    plan.undo.iter().flat_map(|undo| undo.checkpoints.iter().chain(&undo.marker).chain(&undo.late))
+}
+
 /// Verifies the backups of the marker and the checkpoints that an undo will restore.
 pub(in crate::engine) fn check_dir_undo(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), EngineError> {
-    let undo = plan.undo.iter();
-    let steps = undo.flat_map(|undo| undo.checkpoints.iter().chain(&undo.marker).chain(&undo.late));
-    for step in steps {
+    for step in undo_steps(plan) {
         if let StepAction::Restore { kept, .. } = &step.action {
             verify_backup(storage, kept)?;
         }
@@ -235,10 +229,7 @@ fn revert_file(storage: &dyn Storage, log_dir: &Path, step: &Step) -> Result<(),
                 storage.remove(&temp)?;
             }
         }
-        StepAction::Remove { .. } => match storage.remove(&path) {
-            Err(error) if !error.is_not_found() => return Err(error.into()),
-            _ => {}
-        },
+        StepAction::Remove { .. } => _ = if_exists(storage.remove(&path))?,
         _ => {}
     }
     Ok(storage.sync_dir(log_dir)?)
@@ -301,25 +292,16 @@ fn edit_checkpoint(shared: &ApplyShared<'_>, plan: &LogDirPlan, name: &str, byte
     let is_edit = plan.lowered.is_some() || plan.arrival.is_some() || plan.departure.is_some();
     let before = is_edit.then(|| shared.storage.stat(&path).ok()).flatten();
     let owner = shared.owner.of_file(&plan.path, &path)?;
-    replace(shared.storage, &plan.path, name, (bytes, &owner), before.map(|stat| edited_at(stat.mtime_ns)))
+    replace_file(shared.storage, &plan.path, name, bytes, &owner, before.map(|stat| edited_at(stat.mtime_ns)))
 }
 
 /// Durably creates or replaces a file at the top of a log dir.
-pub(super) fn write_owned(
+pub(super) fn replace_file(
     storage: &dyn Storage,
     log_dir: &Path,
     name: &str,
     bytes: &[u8],
     owner: &Ownership,
-) -> Result<(), DiskError> {
-    replace(storage, log_dir, name, (bytes, owner), None)
-}
-
-fn replace(
-    storage: &dyn Storage,
-    log_dir: &Path,
-    name: &str,
-    (bytes, owner): (&[u8], &Ownership),
     mtime_ns: Option<i64>,
 ) -> Result<(), DiskError> {
     let path = log_dir.join(name);

@@ -13,15 +13,16 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::dir_files::{begin_arrival, finish_log_dir, write_owned};
+use super::dir_files::{begin_arrival, finish_log_dir, replace_file};
 use super::failure::ApplyFailure;
 use super::partition::ApplyShared;
+use super::relocation::copied_bytes;
 use crate::disk::{
     CopyRange, DiskError, FileStat, LockError, LogDirListing, LogDirLock, NewOwner, Ownership, PAGE_BYTES, Storage,
-    Volume, VolumeSpace, unless_hung, watch_failing_dir,
+    Volume, VolumeSpace, if_exists, unless_hung, watch_failing_dir,
 };
 use crate::engine::apply::checks::{
-    ApplyObstacle, check_chown, check_dir_writable, check_volume, needs_lock, real_path,
+    ApplyObstacle, check_chown, check_dir_writable, check_volume, needs_lock, real_path, with_replan_hint,
 };
 use crate::engine::apply::resume::check_resumed_dir;
 use crate::engine::apply::stamps::{StampError, check_log_dir, check_partition};
@@ -43,6 +44,8 @@ use crate::terms::{CommandLine, Order, limits};
 const BATCH_BYTES: u64 = 512 << 20;
 /// The copies are also made durable after this many partitions, if they are small.
 const BATCH_PARTITIONS: usize = 512;
+/// The index of the source among the plan's log dirs.
+const SOURCE: usize = 0;
 /// A controller reads this file from the dir of its metadata log.
 const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 
@@ -60,7 +63,7 @@ const MAX_BAD_RUN_BYTES: u64 = 1 << 20;
 pub(super) fn evacuate(shared: &ApplyShared<'_>, audit: &Audit<'_>, plan: Evacuation<'_>) -> Result<u64, ApplyFailure> {
     watch_failing_dir(&plan.source.path);
     let unknown = AtomicU64::new(0);
-    let counters = shared.context.dir(0);
+    let counters = shared.context.dir(SOURCE);
     let mut job = EvacuationJob {
         shared,
         audit,
@@ -109,13 +112,6 @@ fn rank(log: &PartitionPlan) -> u8 {
     }
 }
 
-fn copied_bytes(log: &PartitionPlan) -> u64 {
-    match &log.verdict {
-        Verdict::Move(relocation) => relocation.copied_bytes,
-        _ => 0,
-    }
-}
-
 struct EvacuationJob<'a> {
     shared: &'a ApplyShared<'a>,
     audit: &'a Audit<'a>,
@@ -160,15 +156,14 @@ impl<'a> EvacuationJob<'a> {
         for dir in used {
             let name = marker_name(source);
             let owner = self.shared.owner.of_file(dir, &dir.join(&name))?;
-            write_owned(self.shared.storage, dir, &name, text.as_bytes(), &owner)?;
+            replace_file(self.shared.storage, dir, &name, text.as_bytes(), &owner, None)?;
         }
-        let mut copies = self.plan.copies();
-        if let Some((_, to)) = copies.find(|(log, _)| rank(log) == 0)
+        if let Some((_, to)) = self.plan.copies().find(|(log, _)| rank(log) == 0)
             && storage.stat(&to.join(BOOTSTRAP_FILE)).is_err()
             && let Ok(bytes) = read_whole(storage, &source.join(BOOTSTRAP_FILE), limits::SMALL_FILE.bytes())
             && let Some(owner) = owner_of(BOOTSTRAP_FILE)
         {
-            write_owned(storage, to, BOOTSTRAP_FILE, &bytes, &owner)?;
+            replace_file(storage, to, BOOTSTRAP_FILE, &bytes, &owner, None)?;
         }
         Ok(())
     }
@@ -186,12 +181,12 @@ impl<'a> EvacuationJob<'a> {
 
     fn first_pass(&mut self, log: &'a PartitionPlan) -> Result<(), ApplyFailure> {
         let storage = self.shared.storage;
-        self.emit(log, LogState::Applying);
+        self.shared.emit_state(SOURCE, log, LogState::Applying);
         let mut staging = match StagedPartition::begin(storage, &self.plan.source.path, log) {
             Ok(Some(staging)) => staging,
             Ok(None) => {
                 self.counter.fetch_add(copied_bytes(log), Ordering::Relaxed);
-                self.emit(log, LogState::Done);
+                self.shared.emit_state(SOURCE, log, LogState::Done);
                 return Ok(());
             }
             Err(BeginError::Source(cause)) => {
@@ -321,34 +316,18 @@ impl<'a> EvacuationJob<'a> {
             file: log.plan.dir_name.clone(),
             reason: format!("copied to {}", log.home.display()),
         });
-        self.emit(log.plan, LogState::Done);
+        self.shared.emit_state(SOURCE, log.plan, LogState::Done);
         Ok(())
     }
 
     fn fail(&mut self, log: &PartitionPlan, cause: String) {
         self.failures.push(cause);
-        self.emit(log, LogState::Left);
+        self.shared.emit_state(SOURCE, log, LogState::Left);
     }
 
     fn sync(&self) -> Result<(), ApplyFailure> {
         let targets: BTreeSet<&Path> = self.plan.copies().map(|(_, to)| to).collect();
-        let mut targets = targets.into_iter();
-        Ok(targets.try_for_each(|target| self.shared.storage.sync_volume(target))?)
-    }
-
-    fn emit(&self, log: &PartitionPlan, state: LogState) {
-        let context = self.shared.context;
-        if state != LogState::Applying
-            && let Some(counters) = context.dir(0)
-        {
-            counters.logs_done.fetch_add(1, Ordering::Relaxed);
-        }
-        context.emit(JobEvent::Log {
-            log_dir: self.plan.source.path.clone(),
-            dir_name: log.dir_name.clone(),
-            state,
-            verdict: Some(log.verdict.clone()),
-        });
+        Ok(targets.into_iter().try_for_each(|target| self.shared.storage.sync_volume(target))?)
     }
 
     fn outcome(&self) -> Result<u64, ApplyFailure> {
@@ -368,8 +347,7 @@ pub(super) fn check_targets(storage: &dyn Storage, plan: Evacuation<'_>) -> Resu
     let source = storage.stat(&plan.source.path).map_err(|error| error.message())?;
     let mut needs: BTreeMap<u64, (&Path, u64)> = BTreeMap::new();
     for dir in plan.others {
-        let mut places = dir.path.ancestors();
-        let found = places.find_map(|place| Some((place, storage.stat(place).ok()?.device)));
+        let found = dir.path.ancestors().find_map(|place| Some((place, storage.stat(place).ok()?.device)));
         let (place, device) = found.unwrap_or((&dir.path, 0));
         check_volume(dir, Volume::of(place).ok().as_ref(), &mut Vec::new())?;
         check_dir_writable(place)?;
@@ -395,9 +373,8 @@ pub(super) fn check_targets(storage: &dyn Storage, plan: Evacuation<'_>) -> Resu
         let free = VolumeSpace::of(place).map_err(|error| error.message())?.free;
         if free < bytes {
             let place = place.display();
-            let free = size_text(free);
-            let bytes = size_text(bytes);
-            return Err(format!("the volume of {place} has {free} free but needs {bytes}").into());
+            let text = format!("the volume of {place} has {} free but needs {}", size_text(free), size_text(bytes));
+            return Err(text.into());
         }
     }
     Ok(())
@@ -421,7 +398,7 @@ pub(super) fn lock_targets(
         } else {
             check_log_dir(&dir.path, &dir.stamps, &stamps(&listing))
         };
-        checked.map_err(|error| format!("{}: create a new plan", error.message()))
+        checked.map_err(with_replan_hint)
     };
     unchanged(plan.source)?;
     plan.others.iter().try_for_each(unchanged)?;
@@ -447,7 +424,6 @@ pub(super) fn lock_targets(
     Ok(locks)
 }
 
-/// A file to copy.
 struct StagedFile<'a> {
     stamp: &'a FileStamp,
     source: PathBuf,
@@ -498,16 +474,16 @@ impl<'a> StagedPartition<'a> {
                 return Ok(None);
             }
         }
-        let of_source = |error: StampError| BeginError::Source(error.message());
+        let of_source = |error: StampError| BeginError::Source(error.to_string());
         check_partition(storage, &source, &plan.stamps).map_err(of_source)?;
-        let stat = storage.stat(&source).map_err(|error| of_source(StampError::Disk(error)))?;
+        let stat = storage.stat(&source).map_err(|error| of_source(error.into()))?;
         if is_home {
             // Kafka must not see a file while its gaps are being filled.
             storage.rename(home, dir)?;
             storage.sync_volume(dir)?;
         }
         storage.create_dir(dir)?;
-        let owner = Ownership::of_dir(&source).map_err(|error| of_source(StampError::Disk(error)))?;
+        let owner = Ownership::of_dir(&source).map_err(|error| of_source(error.into()))?;
         storage.set_owner(dir, &owner)?;
         let mut staging = Self { plan, dir, home, files: Vec::new() };
         staging.find_files(storage, &source, &stat)?;
@@ -536,7 +512,8 @@ impl<'a> StagedPartition<'a> {
                 None => GapMap::default(),
             };
             let owner = unless_hung(&source, |path| Ownership::of(path).ok()).flatten();
-            let owner = owner.map_or_else(|| owner_of(dir, dir.mode & 0o666), Ownership::for_copy);
+            let of_dir = || Ownership { uid: dir.uid, gid: dir.gid, mode: dir.mode & 0o666, attributes: Vec::new() };
+            let owner = owner.map_or_else(of_dir, Ownership::for_copy);
             if let Some(writable) = found.and(owner.made_writable()) {
                 storage.set_owner(&copy, &writable)?;
             }
@@ -571,7 +548,7 @@ impl<'a> StagedPartition<'a> {
             };
             let names = kinds.iter().map(|kind| segment_file_name(offset, *kind));
             for name in names.chain([format!("{}{MAP_SUFFIX}", file.stamp.name)]) {
-                remove_if_exists(storage, &self.dir.join(name))?;
+                if_exists(storage.remove(&self.dir.join(name)))?;
             }
             dropped.push(file.stamp.name.clone());
         }
@@ -603,21 +580,10 @@ impl StagedFile<'_> {
         }
         storage.set_mtime(&self.copy, self.stamp.mtime_ns)?;
         if had_map && self.map.is_empty() {
-            remove_if_exists(storage, &with_suffix(&path, TEMP_SUFFIX))?;
-            remove_if_exists(storage, &path)?;
+            if_exists(storage.remove(&with_suffix(&path, TEMP_SUFFIX)))?;
+            if_exists(storage.remove(&path))?;
         }
         Ok(())
-    }
-}
-
-fn owner_of(stat: &FileStat, mode: u32) -> Ownership {
-    Ownership { uid: stat.uid, gid: stat.gid, mode, attributes: Vec::new() }
-}
-
-fn remove_if_exists(storage: &dyn Storage, path: &Path) -> Result<(), DiskError> {
-    match storage.remove(path) {
-        Err(error) if error.is_not_found() => Ok(()),
-        removed => removed,
     }
 }
 

@@ -37,12 +37,11 @@ impl<'a> MetadataLog<'a> {
             return None;
         }
         plan.log_dirs.iter().find_map(|dir| {
-            let mut logs = dir.partitions.iter();
             Some(Self {
                 storage,
                 log_dir: &dir.path,
                 dir: dir.path.join(METADATA_LOG_DIR),
-                log: logs.find(|log| log.dir_name == METADATA_LOG_DIR)?,
+                log: dir.partitions.iter().find(|log| log.dir_name == METADATA_LOG_DIR)?,
                 is_undo: plan.undoes.is_some(),
             })
         })
@@ -83,8 +82,7 @@ impl<'a> MetadataLog<'a> {
         for entry in self.storage.list(&unfinished)? {
             self.storage.remove(&unfinished.join(entry.name))?;
         }
-        let steps = self.log.steps.iter();
-        let removals = steps.filter(|step| matches!(step.action, StepAction::Remove { .. }));
+        let removals = self.log.steps.iter().filter(|step| matches!(step.action, StepAction::Remove { .. }));
         let removed: BTreeSet<&str> = removals.map(|step| step.file.as_str()).collect();
         for entry in self.storage.list(&self.dir)? {
             if entry.stat.kind != DiskEntryKind::File || is_own_file(&entry.name) {

@@ -18,15 +18,15 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::failure::ApplyFailure;
 use super::relocation::{begin_copy, copy_out, rename_dir};
 use super::repair::entry_path;
-use super::resume::{AppliedSteps, StampStrictness, StepMatcher};
+use super::resume::{AppliedSteps, StepMatcher};
 use super::salvage::copy_part;
 use super::stamps::{StampError, check_partition};
-use crate::disk::{CopyRange, DiskAction, DiskError, Inheritance, NewOwner, Ownership, ReadAt, Storage};
-use crate::engine::JobEvent;
+use crate::disk::{CopyRange, DiskAction, DiskError, Inheritance, NewOwner, Ownership, ReadAt, Storage, if_exists};
 use crate::engine::audit::{PartitionAudit, action_lengths};
 use crate::engine::backup::journal::{Journal, JournalLine};
 use crate::engine::backup::quarantine::{
@@ -37,6 +37,7 @@ use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_metadata::{list_log, ownership, stamp, stamps_of};
 use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::store::scans::Trims;
+use crate::engine::{JobEvent, LogState};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
 use crate::format::file_name::PartitionFile;
@@ -64,7 +65,31 @@ pub(in crate::engine) struct ApplyShared<'a> {
     pub(in crate::engine) owner: NewOwner,
 }
 
-/// One partition with steps to apply.
+impl ApplyShared<'_> {
+    /// Reports the new state of a partition in the log dir with this index.
+    pub(super) fn emit_state(&self, dir_index: usize, log: &PartitionPlan, state: LogState) {
+        let (Some(dir), Some(counters)) = (self.stored.plan.log_dirs.get(dir_index), self.context.dir(dir_index)) else {
+            return;
+        };
+        if matches!(state, LogState::Done | LogState::Left) {
+            counters.logs_done.fetch_add(1, Ordering::Relaxed);
+        }
+        let verdict = Some(log.verdict.clone());
+        self.context.emit(JobEvent::Log { log_dir: dir.path.clone(), dir_name: log.dir_name.clone(), state, verdict });
+    }
+
+    /// Counts and reports an applied step.
+    pub(super) fn emit_step(&self, log_dir: &Path, log: &PartitionPlan, step: &Step) {
+        self.context.count_step();
+        self.context.emit(JobEvent::Step {
+            log_dir: log_dir.to_owned(),
+            dir_name: log.dir_name.clone(),
+            file: step.file.clone(),
+            reason: step.reason.clone(),
+        });
+    }
+}
+
 pub(in crate::engine) struct PartitionApply<'a> {
     pub(super) log_dir: &'a Path,
     pub(super) plan: &'a PartitionPlan,
@@ -154,8 +179,7 @@ impl<'a> PartitionApply<'a> {
             if shared.context.is_cancelled() {
                 return Err(ApplyFailure::Stopped);
             }
-            let name = old_names.get(step.file.as_str()).copied();
-            let name = name.unwrap_or(&step.file);
+            let name = old_names.get(step.file.as_str()).copied().unwrap_or(&step.file);
             match &step.action {
                 StepAction::Remove { len } => self.back_up(shared, number, name, 0, *len)?,
                 StepAction::SetLen { from, to } => {
@@ -177,8 +201,7 @@ impl<'a> PartitionApply<'a> {
                     self.write(shared, step, &temp)?;
                     if let StepAction::CopyPart { source, start, len, .. } = &step.action {
                         let source = old_names.get(source.as_str()).copied().unwrap_or(source);
-                        let path = self.dir.join(source);
-                        copy_part(shared, self.plan, source, [&path, &temp], [*start, *len])?;
+                        copy_part(shared, self.plan, source, &self.dir.join(source), &temp, *start, *len)?;
                     }
                 }
                 StepAction::Rename { to } => {
@@ -205,12 +228,8 @@ impl<'a> PartitionApply<'a> {
 
     /// Recreates a partition directory that the plan being undone removed.
     fn recreate_dir(&self, storage: &dyn Storage, owner: NewOwner) -> Result<(), DiskError> {
-        if self.plan.verdict != Verdict::TakeBack {
+        if self.plan.verdict != Verdict::TakeBack || if_exists(storage.stat(&self.dir))?.is_some() {
             return Ok(());
-        }
-        match storage.stat(&self.dir) {
-            Err(error) if error.is_not_found() => {}
-            found => return found.map(drop),
         }
         let owner = owner.of_new_dir(self.log_dir)?;
         storage.create_dir(&self.dir)?;
@@ -234,10 +253,9 @@ impl<'a> PartitionApply<'a> {
         let path = self.dir.join(&step.file);
         let owner = self.owner_of(shared, &path)?;
         self.temp_files.insert(temp.to_owned());
-        let storage = shared.storage;
-        storage.write_file(temp, &bytes, &owner)?;
+        shared.storage.write_file(temp, &bytes, &owner)?;
         if let StepAction::Allocate { len, .. } = step.action {
-            storage.set_len(temp, len)?;
+            shared.storage.set_len(temp, len)?;
         }
         Ok(())
     }
@@ -255,13 +273,12 @@ impl<'a> PartitionApply<'a> {
         Ok(owner)
     }
 
-    /// Runs the steps of the next stage.
     pub(in crate::engine) fn execute(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
         if self.audit_record.is_empty() {
             self.check(storage).map_err(|error| match error {
                 StampError::Disk(error) => error.file_error().into(),
-                other => ApplyFailure::Failed(other.message()),
+                other => ApplyFailure::Failed(other.to_string()),
             })?;
         }
         for (number, step) in self.stages.last().cloned().unwrap_or_default() {
@@ -278,13 +295,7 @@ impl<'a> PartitionApply<'a> {
             tracing::debug!(target: "engine", number, action, file = ?step.file, before, after, "Applied a step");
             let (sha256, backup) = kept.map_or_default(|kept| (kept.sha256, kept.path));
             self.audit_record.add(step, sha256, backup);
-            shared.context.count_step();
-            shared.context.emit(JobEvent::Step {
-                log_dir: self.log_dir.to_owned(),
-                dir_name: self.plan.dir_name.clone(),
-                file: step.file.clone(),
-                reason: step.reason.clone(),
-            });
+            shared.emit_step(self.log_dir, self.plan, step);
         }
         self.stages.pop();
         if self.is_done() {
@@ -298,15 +309,7 @@ impl<'a> PartitionApply<'a> {
         if self.done.is_none() {
             return check_partition(storage, &self.dir, &self.plan.stamps);
         }
-        let steps = StepMatcher {
-            storage,
-            dir: self.log_dir.join(&self.plan.dir_name),
-            plan: self.plan,
-            backups: None,
-            final_stamps: None,
-            identity: StampStrictness::Same,
-        };
-        match steps.done()? {
+        match StepMatcher::resuming(storage, self.log_dir, self.plan).done()? {
             done if done == self.done => Ok(()),
             _ => Err(StampError::Changed(format!("{} changed since it was checked", self.dir.display()))),
         }
@@ -335,7 +338,7 @@ impl<'a> PartitionApply<'a> {
                 // An interrupted run may already have removed its own temporary file.
                 Err(error) if error.is_not_found() && step.file.ends_with(TEMP_SUFFIX) => {}
                 // After a power failure, any subset of a stage's removals may have persisted.
-                Err(error) if error.is_not_found() && self.is_move() => {}
+                Err(error) if error.is_not_found() && self.plan.verdict.relocation().is_some() => {}
                 removed => removed?,
             },
             StepAction::SetLen { to, .. } => shared.trims.set_len(storage, &path, *to)?,
@@ -352,10 +355,7 @@ impl<'a> PartitionApply<'a> {
                 storage.set_mtime(&path, kept.mtime_ns)?;
             }
             StepAction::Rename { to } => storage.rename(&path, &self.dir.join(to))?,
-            StepAction::RemoveDir => match storage.remove_dir(&self.dir) {
-                Err(error) if error.is_not_found() => {}
-                removed => removed?,
-            },
+            StepAction::RemoveDir => _ = if_exists(storage.remove_dir(&self.dir))?,
             StepAction::CopyOut { to, .. } => {
                 let target = to.join(&step.file);
                 match storage.rename(&with_suffix(&target, TEMP_SUFFIX), &target) {
@@ -396,10 +396,6 @@ impl<'a> PartitionApply<'a> {
         }
         self.temp_files.remove(&temp);
         Ok(())
-    }
-
-    fn is_move(&self) -> bool {
-        matches!(self.plan.verdict, Verdict::Move(_))
     }
 
     /// Removes the temporary files after an apply that ended early.

@@ -10,12 +10,11 @@ use std::sync::atomic::Ordering;
 use super::failure::ApplyFailure;
 use super::partition::ApplyShared;
 use super::stamps::{StampError, changed, check_partition};
-use crate::disk::{CopyRange, DiskAction, DiskEntryKind, DiskError, FileStat, Ownership, Storage};
+use crate::disk::{CopyRange, DiskAction, DiskEntryKind, DiskError, FileStat, Ownership, Storage, if_exists};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::same_bytes;
 use crate::format::file_name::PartitionFile;
-use crate::plan::relocation::Relocation;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan, Step, StepAction, Verdict};
 
 /// Bytes copied between two checks for a stop request.
@@ -29,9 +28,8 @@ pub(in crate::engine) fn begin_copy(
     steps: &[Step],
 ) -> Result<(), DiskError> {
     let owner = Ownership::of_dir(source)?;
-    match storage.stat(copy) {
-        Err(error) if error.is_not_found() => storage.create_dir(copy)?,
-        found => drop(found?),
+    if if_exists(storage.stat(copy))?.is_none() {
+        storage.create_dir(copy)?;
     }
     storage.set_owner(copy, &owner)?;
     let copied = steps.iter().filter(|step| matches!(step.action, StepAction::CopyOut { .. }));
@@ -82,8 +80,7 @@ fn copy_and_compare(
     count: &dyn Fn(u64),
 ) -> Result<(), ApplyFailure> {
     let storage = shared.storage;
-    let owner = Ownership::of(source).map_err(DiskError::of(DiskAction::Stat, source))?;
-    let owner = owner.for_copy();
+    let owner = Ownership::of(source).map_err(DiskError::of(DiskAction::Stat, source))?.for_copy();
     let writable = owner.made_writable();
     storage.write_file(temp, b"", writable.as_ref().unwrap_or(&owner))?;
     storage.set_len(temp, stat.len)?;
@@ -138,7 +135,7 @@ pub(in crate::engine) fn rename_dir(
     from: &Path,
     to: &Path,
 ) -> Result<(), DiskError> {
-    let is_source = relocation(plan).is_some_and(|relocation| {
+    let is_source = plan.verdict.relocation().is_some_and(|relocation| {
         to.file_name().is_some_and(|name| name == relocation.aside.as_str()) && !to.starts_with(&relocation.to)
     });
     for removes_segments in [false, true] {
@@ -158,11 +155,7 @@ pub(in crate::engine) fn rename_dir(
 
 /// Checks whether `path` has the length and modification time of its source.
 fn is_copy(storage: &dyn Storage, path: &Path, of: &FileStat) -> Result<bool, DiskError> {
-    match storage.stat(path) {
-        Ok(found) => Ok(found.len == of.len && found.mtime_ns == of.mtime_ns),
-        Err(error) if error.is_not_found() => Ok(false),
-        Err(error) => Err(error),
-    }
+    Ok(if_exists(storage.stat(path))?.is_some_and(|found| found.len == of.len && found.mtime_ns == of.mtime_ns))
 }
 
 /// Returns how many steps of a move are applied. A move copies the files, gives the copy its final name, renames the
@@ -173,11 +166,7 @@ pub(in crate::engine) fn moved_steps_done(
     dir: &Path,
     plan: &PartitionPlan,
 ) -> Result<usize, StampError> {
-    let stat_if_exists = |path: &Path| match storage.stat(path) {
-        Ok(stat) => Ok(Some(stat)),
-        Err(error) if error.is_not_found() => Ok(None),
-        Err(error) => Err(StampError::Disk(error)),
-    };
+    let stat_if_exists = |path: &Path| if_exists(storage.stat(path));
     let moves = |path: &Path| {
         plan.steps.iter().position(|step| matches!(&step.action, StepAction::MoveDir { from, .. } if from == path))
     };
@@ -200,9 +189,8 @@ pub(in crate::engine) fn moved_steps_done(
             let StepAction::CopyOut { to, .. } = &step.action else {
                 break;
             };
-            let source = storage.stat(&dir.join(&step.file));
-            let source = source.map_err(StampError::Disk)?;
-            if !is_copy(storage, &to.join(&step.file), &source).map_err(StampError::Disk)? {
+            let source = storage.stat(&dir.join(&step.file))?;
+            if !is_copy(storage, &to.join(&step.file), &source)? {
                 break;
             }
             done += 1;
@@ -236,20 +224,16 @@ pub(in crate::engine) fn moved_steps_done(
 
 /// Checks whether a move in the plan creates or removes the directory `name` in this log dir.
 pub(in crate::engine) fn is_moved_name(plan: &RecoveryPlan, dir: &LogDirPlan, name: &str) -> bool {
-    let moves = plan.log_dirs.iter().flat_map(|from| {
-        let logs = from.partitions.iter();
-        logs.filter_map(move |log| Some((&from.path, log, relocation(log)?)))
-    });
-    let mut moves = moves;
-    moves.any(|(from, log, relocation)| {
-        let is_there = dir.path == *from || dir.path == relocation.to;
-        is_there && (name == relocation.aside || name == log.dir_name)
-    })
+    let is_moved = |from: &LogDirPlan, log: &PartitionPlan| {
+        log.verdict.relocation().is_some_and(|relocation| {
+            let is_there = dir.path == from.path || dir.path == relocation.to;
+            is_there && (name == relocation.aside || name == log.dir_name)
+        })
+    };
+    plan.log_dirs.iter().any(|from| from.partitions.iter().any(|log| is_moved(from, log)))
 }
 
-fn relocation(log: &PartitionPlan) -> Option<&Relocation> {
-    match &log.verdict {
-        Verdict::Move(relocation) => Some(relocation),
-        _ => None,
-    }
+/// Returns the bytes that a move or an evacuation copies of a partition.
+pub(super) fn copied_bytes(log: &PartitionPlan) -> u64 {
+    log.verdict.relocation().map_or(0, |relocation| relocation.copied_bytes)
 }

@@ -3,12 +3,11 @@
 //!
 //! A plan lists these repairs as `DirRepair` values in the `mends` field of each log dir.
 
-use std::io;
 use std::path::{Path, PathBuf};
 
 use super::checks::check_set_owner;
 use super::resume::has_owner;
-use crate::disk::{BrokerUser, DiskError, Storage};
+use crate::disk::{BrokerUser, DiskError, Storage, if_exists};
 use crate::engine::EngineError;
 use crate::engine::read::file_metadata::ownership;
 use crate::plan::{DirRepair, LogDirPlan, PlanKind, RecoveryPlan, StepAction};
@@ -49,20 +48,14 @@ pub(in crate::engine) fn apply_repair(
             storage.set_owner(&path, &ownership(to))?;
             storage.sync_file(&path)?;
         }
-        DirRepair::RemoveDir { .. } => match storage.remove_dir(&path) {
-            Err(error) if !error.is_not_found() => return Err(error.into()),
-            _ => {}
-        },
+        DirRepair::RemoveDir { .. } => _ = if_exists(storage.remove_dir(&path))?,
         DirRepair::CreateDir { owner, .. } => {
             storage.create_dir(&path)?;
             storage.set_owner(&path, &ownership(owner))?;
         }
         // An interrupted run renamed it, and may have given the old name to another directory.
         DirRepair::RenameDir { to, .. } if storage.stat(&log_dir.join(to)).is_ok() => {}
-        DirRepair::RenameDir { to, .. } => match storage.rename(&path, &log_dir.join(to)) {
-            Err(error) if !error.is_not_found() => return Err(error.into()),
-            _ => {}
-        },
+        DirRepair::RenameDir { to, .. } => _ = if_exists(storage.rename(&path, &log_dir.join(to)))?,
     }
     tracing::debug!(target: "engine", ?path, "Repaired an entry of the log dir");
     Ok(storage.sync_dir(log_dir)?)
@@ -77,11 +70,7 @@ pub(in crate::engine) fn applied_repairs<'a>(
 }
 
 fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &DirRepair) -> Result<bool, DiskError> {
-    let stat_if_exists = |name: &str| match storage.stat(&entry_path(&dir.path, name)) {
-        Ok(stat) => Ok(Some(stat)),
-        Err(error) if error.is_not_found() => Ok(None),
-        Err(error) => Err(error),
-    };
+    let stat_if_exists = |name: &str| if_exists(storage.stat(&entry_path(&dir.path, name)));
     let now = stat_if_exists(repair.name())?;
     Ok(match repair {
         DirRepair::Write { .. } => false,
@@ -94,10 +83,14 @@ fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &DirRepair) -> Resul
     })
 }
 
+/// Returns the repairs of a plan or of an undo.
+pub(super) fn all_repairs(dir: &LogDirPlan) -> impl Iterator<Item = &DirRepair> {
+    dir.mends.iter().chain(dir.undo.iter().flat_map(|undo| &undo.mends))
+}
+
 /// Returns the old and the new name of each directory that the plan renames.
 fn renames(dir: &LogDirPlan) -> impl Iterator<Item = (&str, &str)> {
-    let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
-    dir.mends.iter().chain(undo).filter_map(|repair| match repair {
+    all_repairs(dir).filter_map(|repair| match repair {
         DirRepair::RenameDir { name, to, .. } => Some((name.as_str(), to.as_str())),
         _ => None,
     })
@@ -110,8 +103,7 @@ pub(in crate::engine) fn is_new_name(dir: &LogDirPlan, name: &str) -> bool {
 
 /// Checks that each pending repair is still needed and permitted. The error is a message for the operator.
 pub(in crate::engine) fn check_repairs(storage: &dyn Storage, dir: &LogDirPlan) -> Result<(), String> {
-    let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
-    for repair in dir.mends.iter().chain(undo) {
+    for repair in all_repairs(dir) {
         if is_done(storage, dir, repair).map_err(|error| error.message())? {
             continue;
         }
@@ -134,7 +126,7 @@ pub(in crate::engine) fn check_repairs(storage: &dyn Storage, dir: &LogDirPlan) 
                 now.map_err(|error| error.message())?;
                 let target = dir.path.join(to);
                 match storage.stat(&target) {
-                    Err(error) if error.source.kind() == io::ErrorKind::NotFound => {}
+                    Err(error) if error.is_not_found() => {}
                     // An earlier repair frees the name.
                     Ok(_) if renames(dir).any(|(from, _)| from == to) => {}
                     _ => return Err(format!("{} already exists", target.display())),

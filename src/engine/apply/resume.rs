@@ -11,14 +11,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::checks::{applied_steps, check_unchanged};
-use super::dir_files::written_checkpoints;
+use super::dir_files::{undo_steps, written_checkpoints};
 use super::metadata_log::is_own_file;
 use super::relocation::moved_steps_done;
 use super::repair::entry_path;
 use super::run::is_failed_dir;
 use super::salvage::repaired_mtime;
 use super::stamps::{StampError, changed};
-use crate::disk::{FileStat, LogDirListing, RealStorage, Storage};
+use crate::disk::{DiskError, FileStat, LogDirListing, RealStorage, Storage};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::job::folder::JobDir;
 use crate::engine::job::handle::{JobState, list_jobs};
@@ -59,9 +59,7 @@ impl AppliedSteps {
     }
 
     pub(in crate::engine) fn pending<'a>(&self, steps: &'a [Step]) -> impl Iterator<Item = &'a Step> {
-        let numbered = steps.iter().enumerate();
-        let left = numbered.filter(|(number, _)| !self.has(*number));
-        left.map(|(_, step)| step)
+        steps.iter().enumerate().filter(|(number, _)| !self.has(*number)).map(|(_, step)| step)
     }
 }
 
@@ -108,6 +106,12 @@ pub(in crate::engine) struct StepMatcher<'a> {
 }
 
 impl<'a> StepMatcher<'a> {
+    /// Returns the matcher for a partition of `log_dir` that only an interrupted run of `plan` may have changed.
+    pub(super) fn resuming(storage: &'a dyn Storage, log_dir: &Path, plan: &'a PartitionPlan) -> Self {
+        let dir = log_dir.join(&plan.dir_name);
+        Self { storage, dir, plan, backups: None, final_stamps: None, identity: StampStrictness::Same }
+    }
+
     /// Returns the applied steps. The error names a file that matches no state of the plan.
     pub(in crate::engine) fn done(&self) -> Result<AppliedSteps, StampError> {
         if let Verdict::Move(_) = self.plan.verdict {
@@ -118,7 +122,7 @@ impl<'a> StepMatcher<'a> {
             Err(error) if error.is_not_found() && self.removes_dir() => {
                 return Ok(self.plan.steps.len().into());
             }
-            listed => listed.map_err(StampError::Disk)?,
+            listed => listed?,
         };
         let stats = listed
             .into_iter()
@@ -139,11 +143,8 @@ impl<'a> StepMatcher<'a> {
 
     /// Returns the expected files before the first step.
     fn planned(&self) -> BTreeMap<&'a str, ExpectedFile<'a>> {
-        let stamps = self.plan.stamps.iter();
-        stamps
-            .filter(|stamp| !is_own_file(&stamp.name))
-            .map(|stamp| (stamp.name.as_str(), ExpectedFile::Stamp(stamp)))
-            .collect()
+        let stamps = self.plan.stamps.iter().filter(|stamp| !is_own_file(&stamp.name));
+        stamps.map(|stamp| (stamp.name.as_str(), ExpectedFile::Stamp(stamp))).collect()
     }
 
     /// Returns the length of the step prefix that matches the disk, or else a description of a file that differs.
@@ -239,16 +240,14 @@ impl<'a> StepMatcher<'a> {
             Err(StampError::Changed(_)) => return Ok(None),
             checked => checked?,
         }
-        let numbers = first..first + stage.len();
-        let leading = numbers.take_while(|number| done.contains(number));
+        let leading = (first..first + stage.len()).take_while(|number| done.contains(number));
         let first = first + leading.count();
         done.retain(|number| *number >= first);
         Ok(Some(AppliedSteps { prefix_len: first, beyond: done }))
     }
 
     fn removes_dir(&self) -> bool {
-        let last = self.plan.steps.last();
-        last.is_some_and(|step| step.action == StepAction::RemoveDir)
+        self.plan.steps.last().is_some_and(|step| step.action == StepAction::RemoveDir)
     }
 
     /// Counts the consecutive `SetOwner` steps from index `done` whose file already has the new owner.
@@ -348,8 +347,7 @@ impl<'a> StepMatcher<'a> {
 
     /// Returns [`CurrentFiles::appends`]. Of two steps at one position, the first counts.
     fn appends(&self) -> HashMap<(&'a str, u64), (&'a SavedFile, u64)> {
-        let steps = self.plan.steps.iter().rev();
-        let appends = steps.filter_map(|step| match &step.action {
+        let appends = self.plan.steps.iter().rev().filter_map(|step| match &step.action {
             StepAction::Append { from, to, kept } => Some(((step.file.as_str(), *from), (&**kept, *to))),
             _ => None,
         });
@@ -374,7 +372,7 @@ impl<'a> StepMatcher<'a> {
             None => is_zeros(self.storage, &ours, from, len),
             Some(path) => same_bytes(self.storage, &ours, from, path, 0, len - from),
         };
-        same.map_err(StampError::Disk)
+        Ok(same?)
     }
 
     /// Verifies the hashes of written files, because a matching length proves little.
@@ -382,10 +380,8 @@ impl<'a> StepMatcher<'a> {
         for (name, expected) in expected {
             if let ExpectedFile::Bytes { len, sha256 } = expected {
                 let path = self.dir.join(name);
-                let found = hash_range(self.storage, &path, 0, *len).map_err(StampError::Disk)?;
-                if found != *sha256 {
-                    let text = format!("{} was modified", path.display());
-                    return Err(StampError::Changed(text));
+                if !is_content(self.storage, &path, *len, sha256)? {
+                    return Err(StampError::Changed(format!("{} was modified", path.display())));
                 }
             }
         }
@@ -404,8 +400,6 @@ pub(in crate::engine) fn check_resumed_dir(
     listing: &LogDirListing,
 ) -> Result<(), StampError> {
     let written = written_checkpoints(dir);
-    let undo: Vec<&Step> =
-        dir.undo.iter().flat_map(|undo| undo.checkpoints.iter().chain(&undo.marker).chain(&undo.late)).collect();
     for name in STAMPED {
         let now = listing.entry(name);
         let planned = dir.stamps.iter().find(|stamp| stamp.name == name);
@@ -414,7 +408,7 @@ pub(in crate::engine) fn check_resumed_dir(
         }
         let is_marker = name == CLEAN_SHUTDOWN_MARKER;
         let ours = match now {
-            None => dir.removes_marker && is_marker || undo.iter().any(|step| removes(step, name)),
+            None => dir.removes_marker && is_marker || undo_steps(dir).any(|step| removes(step, name)),
             Some(now) => {
                 let mut is_written = false;
                 for (_, content) in written.iter().filter(|(of, _)| of == name) {
@@ -423,7 +417,7 @@ pub(in crate::engine) fn check_resumed_dir(
                 }
                 is_written
                     || is_marker && now.len == 0 && (dir.hand_over == HandOver::Clean || dir.empties_marker())
-                    || undo.iter().any(|step| restored(step, name, now))
+                    || undo_steps(dir).any(|step| restored(step, name, now))
             }
         };
         if !ours {
@@ -453,9 +447,8 @@ pub(in crate::engine) fn is_content(
     path: &Path,
     len: u64,
     sha256: &str,
-) -> Result<bool, StampError> {
-    let found = hash_range(storage, path, 0, len).map_err(StampError::Disk)?;
-    Ok(found == sha256)
+) -> Result<bool, DiskError> {
+    Ok(hash_range(storage, path, 0, len)? == sha256)
 }
 
 fn removes(step: &Step, name: &str) -> bool {
@@ -481,8 +474,7 @@ impl StoredPlan {
         let store = PlanStore::new(state_dir);
         let (stored, state) = jobs.into_iter().rev().find_map(|job| {
             let stored = store.find(&job.spec.plan).ok()?;
-            let mut dirs = stored.plan.log_dirs.iter();
-            let is_here = dirs.any(|dir| log_dirs.contains(&dir.path));
+            let is_here = stored.plan.log_dirs.iter().any(|dir| log_dirs.contains(&dir.path));
             is_here.then_some((stored, job.state))
         })?;
         is_interrupted(&state).then_some(stored)

@@ -14,7 +14,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use super::changed_files::ChangedFiles;
@@ -27,6 +27,7 @@ use super::dir_files::{
 use super::failure::ApplyFailure;
 use super::metadata_log::MetadataLog;
 use super::partition::{ApplyShared, PARTITIONS_PER_STAGING_DIR, PartitionApply, assign_staging_dirs, writes_late};
+use super::relocation::copied_bytes;
 use super::repair::corrected_owner;
 use crate::disk::{BrokerUser, DiskError, NewOwner, Storage};
 use crate::engine::audit::Audit;
@@ -43,7 +44,7 @@ use crate::engine::store::plan_store::PlanStore;
 use crate::engine::store::scans::{Trims, discard_after_job};
 use crate::engine::store::skipped_store::SkippedStore;
 use crate::engine::{JobEvent, JobOutcome, JobSpec, LogState, Phase, StoredPlan};
-use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict};
+use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan};
 use crate::terms::CommandLine;
 
 /// A background sync starts after this many partitions.
@@ -62,12 +63,11 @@ pub fn apply_here(
     spec: &JobSpec,
     emit: impl FnMut(JobEvent) + Send + 'static,
 ) -> JobOutcome {
-    let log_dirs: Vec<PathBuf> = paths(&stored.plan).map(Path::to_owned).collect();
+    let log_dirs: Vec<PathBuf> = stored.plan.log_dirs.iter().map(|dir| dir.path.clone()).collect();
     let context = JobContext::new(&log_dirs, Box::new(emit));
     apply(storage, state_dir, stored, spec, &JobHost::default(), &context)
 }
 
-/// What a job knows about its host.
 #[derive(Debug, Clone, Default)]
 pub(in crate::engine) struct JobHost {
     pub(in crate::engine) policy: Policy,
@@ -145,8 +145,9 @@ fn audited(
                     state_dir,
                     audit: &audit,
                     spec,
+                    ready: &ready,
                 };
-                job.run(&ready)
+                job.run()
             })
         }
     };
@@ -154,13 +155,10 @@ fn audited(
         return outcome;
     };
     let audit_error = error.message();
+    let with_audit_error = |cause| format!("{cause}; the audit log cannot be written either: {audit_error}");
     match outcome {
-        JobOutcome::Refused { cause } => {
-            JobOutcome::Refused { cause: format!("{cause}; the audit log cannot be written either: {audit_error}") }
-        }
-        JobOutcome::Failed { cause } => {
-            JobOutcome::Failed { cause: format!("{cause}; the audit log cannot be written either: {audit_error}") }
-        }
+        JobOutcome::Refused { cause } => JobOutcome::Refused { cause: with_audit_error(cause) },
+        JobOutcome::Failed { cause } => JobOutcome::Failed { cause: with_audit_error(cause) },
         _ => JobOutcome::Failed { cause: format!("audit log: {audit_error}") },
     }
 }
@@ -171,17 +169,26 @@ pub(super) struct ApplyJob<'a> {
     pub(super) state_dir: &'a Path,
     pub(super) audit: &'a Audit<'a>,
     spec: &'a JobSpec,
+    ready: &'a LockedPlan,
 }
 
-/// A partition with steps: the index of its log dir, its plan, and the state of its apply.
-pub(super) type LogSlot<'a> = (usize, &'a PartitionPlan, Mutex<PartitionApply<'a>>);
+pub(super) struct LogSlot<'a> {
+    dir_index: usize,
+    pub(super) plan: &'a PartitionPlan,
+    apply: Mutex<PartitionApply<'a>>,
+}
+
+impl<'a> LogSlot<'a> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, PartitionApply<'a>> {
+        lock(&self.apply)
+    }
+}
 
 impl<'a> ApplyJob<'a> {
-    /// Applies the checked plan. `ready` holds the locks until this returns.
-    fn run(&self, ready: &LockedPlan) -> JobOutcome {
+    fn run(&self) -> JobOutcome {
         let incomplete = match self.plan().evacuation() {
             Some(plan) => super::evacuation::evacuate(&self.shared, self.audit, plan),
-            None => self.run_phases(ready).map(|()| 0),
+            None => self.run_phases().map(|()| 0),
         };
         match incomplete {
             Ok(incomplete) => match incomplete + unchanged_count(self.plan()) {
@@ -189,7 +196,7 @@ impl<'a> ApplyJob<'a> {
                 left => JobOutcome::DoneButLeft { left },
             },
             Err(ApplyFailure::Stopped) => JobOutcome::Stopped,
-            Err(ApplyFailure::Damaged(cause)) if !ready.is_resumed() => {
+            Err(ApplyFailure::Damaged(cause)) if !self.ready.is_resumed() => {
                 JobOutcome::Refused { cause: format!("nothing was changed: {cause}") }
             }
             Err(ApplyFailure::Damaged(cause) | ApplyFailure::Failed(cause)) => {
@@ -209,23 +216,22 @@ impl<'a> ApplyJob<'a> {
 
     /// Runs phases 2 to 4 of the module comment. After a failure it removes the temporary files, and audits the steps
     /// that were applied.
-    fn run_phases(&self, ready: &LockedPlan) -> Result<(), ApplyFailure> {
+    fn run_phases(&self) -> Result<(), ApplyFailure> {
         let context = self.shared.context;
-        let slots = self.slots(ready);
-        let steps = slots.iter().map(|(_, _, log)| lock(log).steps_left());
+        let slots = self.slots();
+        let steps = slots.iter().map(|slot| slot.lock().steps_left());
         let mut compactions = Compactions::of(self.plan());
         context.set_steps_total(steps.sum::<u64>() + compactions.steps());
         context.enter(Phase::Applying);
-        if ready.is_resumed() {
+        if self.ready.is_resumed() {
             tracing::info!(target: "engine", "An earlier run of this plan was interrupted. Resuming it.");
         }
-        let deletes = slots.iter().any(|(_, plan, _)| writes_late(plan));
+        let deletes = slots.iter().any(|slot| writes_late(slot.plan));
         let mut pieces = (deletes || self.plan().has_move() && self.plan().act == PlanKind::CleanUp)
             .then(|| CleanupPieces::new(self, &slots));
-        let done = self.prepare(&slots, ready).and_then(|()| {
-            let by = (&self.spec.who, self.spec.started_at);
-            purge_planned(self.state_dir, self.plan(), by)?;
-            self.execute(&slots, pieces.as_mut(), ready).map_err(ApplyFailure::after_changes)
+        let done = self.prepare(&slots).and_then(|()| {
+            purge_planned(self.state_dir, self.plan(), &self.spec.who, self.spec.started_at)?;
+            self.execute(&slots, pieces.as_mut()).map_err(ApplyFailure::after_changes)
         });
         let mut freed = pieces.map(|pieces| pieces.freed());
         let done = done.and_then(|()| compactions.apply(self));
@@ -236,8 +242,8 @@ impl<'a> ApplyJob<'a> {
             let _ = context.freed.set(bytes);
         }
         if done.is_err() {
-            for (_, _, log) in &slots {
-                let mut log = lock(log);
+            for slot in &slots {
+                let mut log = slot.lock();
                 log.clean_up(self.shared.storage);
                 if !log.is_done() && !log.audit_record().is_empty() {
                     self.audit.log(log.audit_record())?;
@@ -260,7 +266,7 @@ impl<'a> ApplyJob<'a> {
         for dir in dirs.filter(|dir| dir.hand_over != HandOver::None || dir.recovery_points.is_some()) {
             self.changed.add_log_dir(&dir.path)?;
         }
-        self.sync(ready)?;
+        self.sync()?;
         context.enter(Phase::HandingOver);
         for dir in &self.plan().log_dirs {
             finish_log_dir(&self.shared, dir).map_err(|error| ApplyFailure::from(error).after_changes())?;
@@ -273,7 +279,7 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Writes and syncs the backups and the temporary files. Kafka's files do not change.
-    fn prepare(&self, slots: &[LogSlot<'a>], ready: &LockedPlan) -> Result<(), ApplyFailure> {
+    fn prepare(&self, slots: &[LogSlot<'a>]) -> Result<(), ApplyFailure> {
         let storage = self.shared.storage;
         let journal = self.shared.journal;
         for dir in &self.plan().log_dirs {
@@ -284,19 +290,14 @@ impl<'a> ApplyJob<'a> {
             log.prepare(self.shared.quarantine.root, self.shared.owner)?;
         }
         let all: Vec<&LogSlot<'a>> = slots.iter().collect();
-        self.in_parallel(&all, ready, |_, log, _| log.prepare(&self.shared))?;
-        self.sync(ready)?;
+        self.in_parallel(&all, |slot| slot.lock().prepare(&self.shared))?;
+        self.sync()?;
         journal.sync()?;
         tracing::debug!(target: "engine", "The backups and the temporary files are durable");
         Ok(())
     }
 
-    fn execute(
-        &self,
-        slots: &[LogSlot<'a>],
-        pieces: Option<&mut CleanupPieces<'_, 'a>>,
-        ready: &LockedPlan,
-    ) -> Result<(), ApplyFailure> {
+    fn execute(&self, slots: &[LogSlot<'a>], pieces: Option<&mut CleanupPieces<'_, 'a>>) -> Result<(), ApplyFailure> {
         let mut waiting: Vec<&LogSlot<'a>> = slots.iter().collect();
         let storage = self.shared.storage;
         if let Some(log) = MetadataLog::of(storage, self.plan()) {
@@ -309,58 +310,56 @@ impl<'a> ApplyJob<'a> {
             begin_arrival(&self.shared, dir)?;
         }
         if let Some(pieces) = pieces {
-            return pieces.apply(self, ready);
+            return pieces.apply(self);
         }
         // Run one stage of every partition, then sync once. Syncing each partition would take thousands of syncs.
         while !waiting.is_empty() {
-            self.run_stage(&waiting, ready)?;
-            waiting.retain(|(_, _, log)| !lock(log).is_done());
+            self.run_stage(&waiting)?;
+            waiting.retain(|slot| !slot.lock().is_done());
             if !waiting.is_empty() {
-                self.sync(ready)?;
+                self.sync()?;
             }
         }
         Ok(())
     }
 
     /// Runs the next stage of each of these partitions.
-    pub(super) fn run_stage(&self, slots: &[&LogSlot<'a>], ready: &LockedPlan) -> Result<(), ApplyFailure> {
-        self.in_parallel(slots, ready, |dir, log, plan| {
+    pub(super) fn run_stage(&self, slots: &[&LogSlot<'a>]) -> Result<(), ApplyFailure> {
+        self.in_parallel(slots, |slot| {
+            let mut log = slot.lock();
             if log.audit_record().is_empty() {
-                self.emit_state(dir, plan, LogState::Applying);
+                self.shared.emit_state(slot.dir_index, slot.plan, LogState::Applying);
             }
             log.execute(&self.shared)?;
             if log.is_done() {
                 self.audit.log(log.audit_record())?;
-                self.emit_state(dir, plan, LogState::Done);
+                self.shared.emit_state(slot.dir_index, slot.plan, LogState::Done);
             }
             Ok(())
         })
     }
 
     /// Returns the partitions that have steps, and emits the final state of the others.
-    fn slots(&self, ready: &LockedPlan) -> Vec<LogSlot<'a>> {
+    fn slots(&self) -> Vec<LogSlot<'a>> {
         let mut slots = Vec::new();
         for (index, dir) in self.plan().log_dirs.iter().enumerate() {
             let counters = self.shared.context.dir(index);
             for (plan, staging) in assign_staging_dirs(dir) {
                 if let Some(counters) = counters {
-                    count(&counters.logs_total);
-                    if let Verdict::Move(relocation) = &plan.verdict {
-                        let bytes = relocation.copied_bytes;
-                        counters.bytes_total.fetch_add(bytes, Ordering::Relaxed);
-                    }
+                    counters.logs_total.fetch_add(1, Ordering::Relaxed);
+                    counters.bytes_total.fetch_add(copied_bytes(plan), Ordering::Relaxed);
                 }
                 if plan.is_compaction() {
                     continue;
                 }
                 if plan.verdict.is_applied() && !plan.steps.is_empty() {
-                    let done = ready.steps_done(&dir.path, &plan.dir_name);
-                    let log = PartitionApply::new(&dir.path, plan, done, staging);
-                    slots.push((index, plan, Mutex::new(log)));
+                    let done = self.ready.steps_done(&dir.path, &plan.dir_name);
+                    let apply = Mutex::new(PartitionApply::new(&dir.path, plan, done, staging));
+                    slots.push(LogSlot { dir_index: index, plan, apply });
                     continue;
                 }
                 let state = if plan.verdict.reaches_end() { LogState::Done } else { LogState::Left };
-                self.emit_state(dir, plan, state);
+                self.shared.emit_state(index, plan, state);
             }
         }
         slots
@@ -372,15 +371,14 @@ impl<'a> ApplyJob<'a> {
     pub(super) fn in_parallel(
         &self,
         slots: &[&LogSlot<'a>],
-        ready: &LockedPlan,
-        work: impl Fn(&'a LogDirPlan, &mut PartitionApply<'a>, &'a PartitionPlan) -> Result<(), ApplyFailure> + Sync,
+        work: impl Fn(&LogSlot<'a>) -> Result<(), ApplyFailure> + Sync,
     ) -> Result<(), ApplyFailure> {
         let threads = self.spec.threads.and_then(NonZeroUsize::new).map_or_else(crate::disk::cores, NonZeroUsize::get);
         let per_share = (slots.len() / (threads * SHARES_PER_WORKER)).clamp(1, PARTITIONS_PER_STAGING_DIR);
-        let by_dir = slots.chunk_by(|a, b| a.0 == b.0);
+        let by_dir = slots.chunk_by(|a, b| a.dir_index == b.dir_index);
         let shares: Vec<_> = by_dir.flat_map(|logs| logs.chunks(per_share)).collect();
         let firsts = shares.iter().filter_map(|share| share.first());
-        let pool = ready.volumes.worker_pool::<()>(firsts.map(|(dir, _, _)| (*dir, ReadSize::Long)));
+        let pool = self.ready.volumes.worker_pool::<()>(firsts.map(|slot| (slot.dir_index, ReadSize::Long)));
         let failure: Mutex<Option<ApplyFailure>> = Mutex::new(None);
         let fail = |error| {
             pool.stop();
@@ -397,12 +395,10 @@ impl<'a> ApplyJob<'a> {
             while let Some((task, _permit)) = pool.next() {
                 let WorkerTask::Log(number) = task else { continue };
                 let share = shares.get(number).copied().unwrap_or_default().iter();
-                for (dir, plan, log) in share.take_while(|_| lock(&failure).is_none()) {
-                    let Some(dir) = self.plan().log_dirs.get(*dir) else {
-                        continue;
-                    };
-                    let _span = tracing::debug_span!(target: "engine", "partition", dir = ?plan.dir_name).entered();
-                    if let Err(error) = work(dir, &mut lock(log), plan) {
+                for slot in share.take_while(|_| lock(&failure).is_none()) {
+                    let dir = &slot.plan.dir_name;
+                    let _span = tracing::debug_span!(target: "engine", "partition", ?dir).entered();
+                    if let Err(error) = work(slot) {
                         tracing::debug!(target: "engine", ?error, "The partition was not finished");
                         fail(error);
                     }
@@ -420,7 +416,7 @@ impl<'a> ApplyJob<'a> {
                 .map(|request_sync| scope.spawn(move || run_worker(request_sync)))
                 .collect();
             // The kernel reports a failed write only once, so this error must not be ignored.
-            if let Err(error) = sync_requests.iter().try_for_each(|()| self.sync(ready)) {
+            if let Err(error) = sync_requests.iter().try_for_each(|()| self.sync()) {
                 fail(error);
             }
             for worker in workers {
@@ -434,39 +430,15 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Makes the changes so far durable, in the log dirs and in the quarantine.
-    pub(super) fn sync(&self, ready: &LockedPlan) -> Result<(), ApplyFailure> {
+    pub(super) fn sync(&self) -> Result<(), ApplyFailure> {
         let started = Instant::now();
-        self.changed.sync(ready.sync_paths.values())?;
+        self.changed.sync(self.ready.sync_paths.values())?;
         tracing::debug!(target: "engine", elapsed = ?started.elapsed(), "Synced the changes");
         Ok(())
     }
-
-    pub(super) fn emit_state(&self, dir: &LogDirPlan, plan: &PartitionPlan, state: LogState) {
-        if matches!(state, LogState::Done | LogState::Left) {
-            let dirs = &self.plan().log_dirs;
-            let index = dirs.iter().position(|other| std::ptr::eq(other, dir));
-            if let Some(counters) = index.and_then(|index| self.shared.context.dir(index)) {
-                count(&counters.logs_done);
-            }
-        }
-        self.shared.context.emit(JobEvent::Log {
-            log_dir: dir.path.clone(),
-            dir_name: plan.dir_name.clone(),
-            state,
-            verdict: Some(plan.verdict.clone()),
-        });
-    }
 }
 
-fn paths(plan: &RecoveryPlan) -> impl Iterator<Item = &Path> {
-    plan.log_dirs.iter().map(|dir| dir.path.as_path())
-}
-
-fn count(counter: &std::sync::atomic::AtomicU64) {
-    counter.fetch_add(1, Ordering::Relaxed);
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -478,13 +450,6 @@ fn journaled(
     spec: &JobSpec,
     run: impl FnOnce(&Journal) -> JobOutcome,
 ) -> JobOutcome {
-    let journal = match Journal::begin(state_dir, stored, spec, ready.quarantine.as_deref()) {
-        Ok(journal) => journal,
-        Err(error) => {
-            let cause = format!("cannot write the journal: {}", error.message());
-            return JobOutcome::Refused { cause };
-        }
-    };
     let at = spec.started_at;
     let record_undo = |line: &dyn Fn(String) -> JournalLine| -> Result<(), DiskError> {
         let Some(undone) = &stored.plan.undoes else {
@@ -494,10 +459,12 @@ fn journaled(
         journal.write(&line(stored.hash.clone()))?;
         journal.sync()
     };
-    if let Err(error) = record_undo(&|by| JournalLine::Undoing { by, at }) {
-        let cause = format!("cannot write the journal: {}", error.message());
-        return JobOutcome::Refused { cause };
-    }
+    let begun = Journal::begin(state_dir, stored, spec, ready.quarantine.as_deref())
+        .and_then(|journal| record_undo(&|by| JournalLine::Undoing { by, at }).map(|()| journal));
+    let journal = match begun {
+        Ok(journal) => journal,
+        Err(error) => return JobOutcome::Refused { cause: format!("cannot write the journal: {}", error.message()) },
+    };
     let outcome = run(&journal);
     let ended = || -> Result<(), DiskError> {
         journal.write(&JournalLine::End { outcome: outcome.clone() })?;
@@ -521,9 +488,8 @@ fn unchanged_count(plan: &RecoveryPlan) -> u64 {
         }
         // An unselected partition counts too if it prevented the requested clean shutdown marker.
         let lacks_marker = plan.hand_over == HandOver::Clean && dir.hand_over == HandOver::Verify;
-        let logs = dir.partitions.iter();
-        let left = logs.filter(|log| log.verdict.is_unresolved() || lacks_marker && needs_kafka_recovery(log));
-        left.count()
+        let is_left = |log: &&PartitionPlan| log.verdict.is_unresolved() || lacks_marker && needs_kafka_recovery(log);
+        dir.partitions.iter().filter(is_left).count()
     };
     plan.log_dirs.iter().map(in_dir).sum::<usize>() as u64
 }

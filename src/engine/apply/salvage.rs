@@ -35,28 +35,18 @@ pub(super) fn repaired_mtime(plan: &PartitionPlan, file: &str) -> Option<i64> {
     Some(plan.stamps.get(at.ok()?)?.mtime_ns.saturating_add(LATER_NS))
 }
 
-/// Returns storage in which the bad sectors of the file at `path`, which has `len` bytes, read as zeros.
-fn without_bad_sectors<'a>(
-    storage: &'a dyn Storage,
-    rewrite: Option<&Rewrite>,
-    path: &Path,
-    len: u64,
-) -> PatchedStorage<'a> {
-    let damaged = rewrite.filter(|rewrite| !rewrite.unreadable.is_empty());
-    let file = damaged.map(|rewrite| (path.to_owned(), RewritePart::keeping(0..len, &rewrite.unreadable)));
-    PatchedStorage { inner: storage, files: file.into_iter().collect(), contents: None }
-}
-
 /// Fills the empty file `temp` with a part of the file `source` at `path`, or of its repaired form.
 pub(super) fn copy_part(
     shared: &ApplyShared<'_>,
     plan: &PartitionPlan,
     source: &str,
-    [path, temp]: [&Path; 2],
-    [start, len]: [u64; 2],
+    path: &Path,
+    temp: &Path,
+    start: u64,
+    len: u64,
 ) -> Result<(), ApplyFailure> {
     match rewrite_of(plan, source) {
-        Some(rewrite) => write_repaired(shared, plan, rewrite, [path, temp], len),
+        Some(rewrite) => write_repaired(shared, plan, rewrite, path, temp, len),
         None => Ok(shared.storage.copy_range(path, start, len, temp)?),
     }
 }
@@ -67,7 +57,8 @@ fn write_repaired(
     shared: &ApplyShared<'_>,
     plan: &PartitionPlan,
     rewrite: &Rewrite,
-    [path, temp]: [&Path; 2],
+    path: &Path,
+    temp: &Path,
     len: u64,
 ) -> Result<(), ApplyFailure> {
     let storage = shared.storage;
@@ -125,7 +116,10 @@ fn recheck_damage(
             )));
         }
     }
-    let readable = without_bad_sectors(storage, Some(rewrite), path, len);
+    // The bad sectors read as zeros.
+    let has_bad_sectors = !rewrite.unreadable.is_empty();
+    let patched = has_bad_sectors.then(|| (path.to_owned(), RewritePart::keeping(0..len, &rewrite.unreadable)));
+    let readable = PatchedStorage { inner: storage, files: patched.into_iter().collect(), contents: None };
     let mut file = SegmentFile::open(&readable, path, len)?.strict();
     for range in ranges {
         let checksum = crc32c(file.read(range.position, checked(range)));
@@ -137,7 +131,6 @@ fn recheck_damage(
     Ok(())
 }
 
-/// Checks every checksum of the new file.
 fn check_batches(storage: &dyn Storage, temp: &Path, len: u64, path: &Path) -> Result<(), ApplyFailure> {
     let mut file = SegmentFile::open(storage, temp, len)?.strict();
     let mut position = 0;

@@ -11,8 +11,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::checks::{ApplyObstacle, Devices, Shortage};
-use super::dir_files::written_checkpoints;
+use super::dir_files::{undo_steps, written_checkpoints};
 use super::partition::writes_late;
+use super::repair::all_repairs;
 use crate::disk::{RealStorage, Storage, VolumeSpace, pool_of};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
@@ -59,7 +60,6 @@ pub(super) struct JobPlaces<'a> {
     pub(super) is_started: bool,
 }
 
-/// The requirements of an apply on one volume.
 #[derive(Debug, Default)]
 struct VolumeNeeds {
     path: PathBuf,
@@ -184,8 +184,7 @@ fn record_bytes(plan: &RecoveryPlan, quarantine: Option<&Path>, device: u64) -> 
         if quarantine.is_none() && frees_space(dir) && device_of(&dir.path).ok() == Some(device) {
             return 0;
         }
-        let logs = dir.partitions.iter();
-        LOG_DIR_BYTES + logs.map(|log| partition_bytes(&dir.path, log, quarantine)).sum::<u64>()
+        LOG_DIR_BYTES + dir.partitions.iter().map(|log| partition_bytes(&dir.path, log, quarantine)).sum::<u64>()
     };
     JOB_BYTES + plan.log_dirs.iter().map(of_dir).sum::<u64>()
 }
@@ -198,11 +197,8 @@ fn needs_of(
     devices: &Devices<'_>,
 ) -> Result<BTreeMap<u64, VolumeNeeds>, String> {
     let mut needs: BTreeMap<u64, VolumeNeeds> = BTreeMap::new();
-    let kept_on = quarantine.map(existing_ancestor);
-    let kept_on = kept_on
-        .map(|root| device_of(&root).map(|device| (root, device)))
-        .transpose()
-        .map_err(|error| error.to_string())?;
+    let with_device = |root: PathBuf| device_of(&root).map(|device| (root, device));
+    let kept_on = quarantine.map(existing_ancestor).map(with_device).transpose().map_err(|error| error.to_string())?;
     for dir in &plan.log_dirs {
         let Ok(device) = device_of(&dir.path) else {
             continue;
@@ -211,7 +207,7 @@ fn needs_of(
         on_dir.path.clone_from(&dir.path);
         let own = written_checkpoints(dir);
         on_dir.files.extend(files_of_dir(storage, dir, device, &own));
-        on_dir.names += names_of_dir(dir);
+        on_dir.names += all_repairs(dir).filter(|repair| matches!(repair, DirRepair::CreateDir { .. })).count() as u64;
         if let Some((root, root_device)) = &kept_on {
             let copied = dir_backup_sizes(dir, *root_device == device, &own);
             if !copied.is_empty() {
@@ -300,7 +296,8 @@ fn check(needs: &VolumeNeeds) -> Result<(), ApplyObstacle> {
     Ok(())
 }
 
-fn applied(dir: &LogDirPlan) -> impl Iterator<Item = &PartitionPlan> {
+/// Returns the partitions whose files the plan changes.
+pub(super) fn applied(dir: &LogDirPlan) -> impl Iterator<Item = &PartitionPlan> {
     dir.partitions.iter().filter(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
 }
 
@@ -311,8 +308,7 @@ fn files_of_steps<'a>(
     device: u64,
 ) -> impl Iterator<Item = u64> {
     let copied = move |kept: &SavedFile| Some(copy_size(storage, kept.path.as_ref()?, 0, kept.len));
-    let steps = steps.into_iter();
-    steps.filter_map(move |step| match &step.action {
+    steps.into_iter().filter_map(move |step| match &step.action {
         StepAction::Write { content, .. } => Some(content.len),
         // Zeros and hard links on the same volume take no space.
         StepAction::Restore { kept, .. } => {
@@ -345,15 +341,10 @@ fn files_of_dir(
     own: &[(String, StepContent)],
 ) -> impl Iterator<Item = u64> {
     // A cleanup and a move write the checkpoints after they have freed space, so a full volume must not block them.
-    let frees = frees_space(dir);
-    let written = own.iter().filter(move |_| !frees);
-    let written = written.map(|(_, content)| content.len);
+    let written_early = if frees_space(dir) { &[] } else { own };
+    let written = written_early.iter().map(|(_, content)| content.len);
     let marker = (dir.hand_over == HandOver::Clean).then_some(0);
-    let undo = dir.undo.iter().flat_map(|undo| {
-        let steps = undo.checkpoints.iter();
-        steps.chain(&undo.marker).chain(&undo.late)
-    });
-    written.chain(marker).chain(files_of_steps(storage, undo, device))
+    written.chain(marker).chain(files_of_steps(storage, undo_steps(dir), device))
 }
 
 fn frees_space(dir: &LogDirPlan) -> bool {
@@ -363,20 +354,10 @@ fn frees_space(dir: &LogDirPlan) -> bool {
     })
 }
 
-/// Counts the directories that are created in a log dir.
-fn names_of_dir(dir: &LogDirPlan) -> u64 {
-    let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
-    let repairs = dir.mends.iter().chain(undo);
-    repairs.filter(|repair| matches!(repair, DirRepair::CreateDir { .. })).count() as u64
-}
-
 /// Returns the backup size of each top-level file that is replaced, or 0 for a hard link. `is_same` is set if the
 /// quarantine is on the log dir's volume. `own` holds its checkpoints.
 fn dir_backup_sizes(dir: &LogDirPlan, is_same: bool, own: &[(String, StepContent)]) -> Vec<u64> {
-    let len = |name: &str| {
-        let found = std::fs::metadata(dir.path.join(name));
-        found.ok().map(|found| found.len())
-    };
+    let len = |name: &str| std::fs::metadata(dir.path.join(name)).ok().map(|found| found.len());
     // `HandOver::Clean` empties the marker in place, so a hard link would not preserve it.
     let marker = if dir.removes_marker || dir.empties_marker() { len(CLEAN_SHUTDOWN_MARKER) } else { None };
     let replaced = own.iter().filter_map(|(name, _)| len(name));

@@ -13,31 +13,20 @@ use crate::plan::FileStamp;
 use crate::plan::cleanup::is_outside_dir;
 
 /// The reason why a directory does not match its plan.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub(in crate::engine) enum StampError {
-    /// The directory could not be read.
-    Disk(DiskError),
+    #[error("{}", .0.message())]
+    Disk(#[from] DiskError),
     /// A file differs from the stamp that the plan recorded.
+    #[error("{} {change} since the plan was made", path.display())]
     Stale {
         path: PathBuf,
         /// The difference, such as `was deleted`.
         change: String,
     },
     /// A partly applied partition matches no state of the plan. The message names the file or directory.
+    #[error("{0}")]
     Changed(String),
-}
-
-impl StampError {
-    /// Returns the error as a one-line message.
-    pub(in crate::engine) fn message(&self) -> String {
-        match self {
-            Self::Disk(error) => error.message(),
-            Self::Stale { path, change } => {
-                format!("{} {change} since the plan was made", path.display())
-            }
-            Self::Changed(text) => text.clone(),
-        }
-    }
 }
 
 /// Compares every entry of a partition directory with the plan's stamps. krescue's temporary files are ignored.
@@ -49,7 +38,7 @@ pub(in crate::engine) fn check_partition(
     let listed = match storage.list(dir) {
         // An undo will recreate this directory.
         Err(error) if error.is_not_found() && stamps.is_empty() => Vec::new(),
-        listed => listed.map_err(StampError::Disk)?,
+        listed => listed?,
     };
     let mut known: BTreeMap<&str, &FileStamp> =
         stamps.iter().filter(|stamp| !is_own_file(&stamp.name)).map(|stamp| (stamp.name.as_str(), stamp)).collect();

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::journal::{JournalContents, JournalLine, drop_backup_records, journal_hashes};
 use crate::disk::{
     CopyRange, DeletedSegment, DiskAction, DiskError, HeldSegment, HeldSegments, ReadRateLimiter, RealStorage,
-    Storage as _, files,
+    Storage as _, files, if_exists,
 };
 use crate::engine::audit::{AuditAction, AuditEntry, audit_line};
 use crate::engine::export::{ExportCheckpoints, ExportSource, markers_path};
@@ -31,7 +31,6 @@ const COPY_STEP: u64 = 4 << 20;
 /// Not every file system keeps a finer modification time.
 const SECOND_NS: i64 = 1_000_000_000;
 
-/// The backup of one applied plan.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct PlanBackup {
     /// The hash of the applied plan.
@@ -130,7 +129,8 @@ pub(in crate::engine) fn missing_backup(journal: &JournalContents) -> Option<Str
 pub(crate) fn purge_backup(
     state_dir: &Path,
     kept: &PlanBackup,
-    (who, at): (&Who, Timestamp),
+    who: &Who,
+    at: Timestamp,
     policy: &Policy,
 ) -> Result<(), EngineError> {
     let refused = |cause: String| EngineError::Refused { cause };
@@ -138,7 +138,7 @@ pub(crate) fn purge_backup(
         return Err(refused(cause));
     }
     if let Some(save) = Save::list(state_dir).iter().find(|save| save.id == kept.plan) {
-        return save.purge(state_dir, (who, at), kept.bytes);
+        return save.purge(state_dir, who, at, kept.bytes);
     }
     let runs = list_jobs(state_dir)?.into_iter().find(|job| {
         let of_it = job.spec.plan == kept.plan || job.spec.undoes.as_ref() == Some(&kept.plan);
@@ -152,8 +152,7 @@ pub(crate) fn purge_backup(
     };
     // The path comes from the journal, so make sure that it is this plan's folder before deleting it.
     if kept.dir.file_name().is_none_or(|name| name != kept.plan.as_str()) {
-        let cause = format!("{} does not belong to that plan", kept.dir.display());
-        return Err(refused(cause));
+        return Err(refused(format!("{} does not belong to that plan", kept.dir.display())));
     }
     let purged = JournalLine::Purged { at, who: who.clone() };
     // If the state dir is on the full volume, the journal can be written only once the backup is gone.
@@ -162,32 +161,24 @@ pub(crate) fn purge_backup(
     if !is_full {
         recorded?;
     }
-    match files::remove_dir_all(&kept.dir) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            return Err(DiskError::new(DiskAction::Remove, &kept.dir, error).into());
-        }
-        _ => {}
-    }
+    if_exists(files::remove_dir_all(&kept.dir).map_err(DiskError::of(DiskAction::Remove, &kept.dir)))?;
     if is_full {
         drop_backup_records(state_dir, &kept.plan, &text, purged)?;
     }
     tracing::info!(target: "engine", "Deleted the backup in {}. Its plan can no longer be undone.", kept.dir.display());
-    let entry = AuditEntry {
-        at: at.rfc3339(),
-        who: who.into(),
-        confirmed: None,
-        plan: Some(kept.plan.clone()),
-        undoes: None,
-        act: AuditAction::Purge { dir: kept.dir.clone(), bytes: kept.bytes },
-    };
-    audit_line(state_dir, &entry)
+    audit_backup(state_dir, &kept.plan, who, at, AuditAction::Purge { dir: kept.dir.clone(), bytes: kept.bytes })
+}
+
+fn audit_backup(state_dir: &Path, id: &str, who: &Who, at: Timestamp, act: AuditAction) -> Result<(), EngineError> {
+    audit_line(state_dir, &AuditEntry { plan: Some(id.to_owned()), ..AuditEntry::new(who, at, act) })
 }
 
 /// Deletes the backups that a cleanup names. Those that an interrupted run has deleted are no longer listed.
 pub(in crate::engine) fn purge_planned(
     state_dir: &Path,
     plan: &RecoveryPlan,
-    (who, at): (&Who, Timestamp),
+    who: &Who,
+    at: Timestamp,
 ) -> Result<(), EngineError> {
     let hashes: Vec<&str> = plan.partitions().filter_map(|log| log.purged_plan()).collect();
     if hashes.is_empty() {
@@ -196,7 +187,7 @@ pub(in crate::engine) fn purge_planned(
     let mut backups = list_backups(state_dir, at)?;
     backups.retain(|backup| hashes.contains(&backup.plan.as_str()));
     // The host's policy has allowed the whole plan.
-    let purge = |kept| purge_backup(state_dir, kept, (who, at), &Policy::default());
+    let purge = |kept| purge_backup(state_dir, kept, who, at, &Policy::default());
     backups.iter().try_for_each(purge)
 }
 
@@ -207,12 +198,7 @@ fn size_of(dir: &Path, size: fn(&str, &Metadata) -> u64) -> Result<(u64, u64), E
     let mut dirs = vec![dir.to_owned()];
     while let Some(dir) = dirs.pop() {
         let list = |error| DiskError::new(DiskAction::List, &dir, error);
-        let entries = match std::fs::read_dir(&dir) {
-            Ok(entries) => entries,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
-            Err(error) => return Err(list(error).into()),
-        };
-        for entry in entries {
+        for entry in if_exists(std::fs::read_dir(&dir).map_err(list))?.into_iter().flatten() {
             let entry = entry.map_err(list)?;
             let metadata = entry.metadata().map_err(list)?;
             if metadata.is_dir() {
@@ -382,7 +368,7 @@ impl Save {
             line: command,
             outcome: if is_complete { "done" } else { "incomplete" }.to_owned(),
         };
-        self.audit(state_dir, (&self.who, self.at), act)
+        audit_backup(state_dir, &self.id, &self.who, self.at, act)
     }
 
     /// Describes the save as `quarantine ls` lists it.
@@ -402,19 +388,11 @@ impl Save {
     }
 
     /// Deletes the copies, and then the record.
-    fn purge(&self, state_dir: &Path, by: (&Who, Timestamp), bytes: u64) -> Result<(), EngineError> {
+    fn purge(&self, state_dir: &Path, who: &Who, at: Timestamp, bytes: u64) -> Result<(), EngineError> {
         if self.dir.exists() {
             files::remove_dir_all(&self.dir).map_err(DiskError::of(DiskAction::Remove, &self.dir))?;
         }
         RealStorage.remove(&state_dir.join(SAVES_FOLDER).join(&self.id))?;
-        self.audit(state_dir, by, AuditAction::Purge { dir: self.dir.clone(), bytes })
-    }
-
-    fn audit(&self, state_dir: &Path, (who, at): (&Who, Timestamp), act: AuditAction) -> Result<(), EngineError> {
-        let plan = Some(self.id.clone());
-        audit_line(
-            state_dir,
-            &AuditEntry { at: at.rfc3339(), who: who.into(), confirmed: None, plan, undoes: None, act },
-        )
+        audit_backup(state_dir, &self.id, who, at, AuditAction::Purge { dir: self.dir.clone(), bytes })
     }
 }

@@ -13,20 +13,18 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::{DiskAction, DiskError, files};
+use crate::engine::diagnostics::short_hash;
 use crate::engine::job::spec::{JobSpec, Who};
-use crate::engine::store::plan_store::{create_dirs, sync_dir, write_synced};
+use crate::engine::store::plan_store::{create_dirs, file_names, read_if_exists, replace_synced, sync_dir};
 use crate::engine::{EngineError, JobOutcome, StoredPlan};
 use crate::plan::{FileStamp, SavedFile};
 use crate::terms::Timestamp;
 
-/// The version of the journal format.
 const SCHEMA: u32 = 1;
 
-/// One line of the journal.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "line", rename_all = "snake_case")]
 pub(in crate::engine) enum JournalLine {
-    /// An apply began.
     Begin(Begin),
     /// The backups of one partition, by step index.
     Log {
@@ -93,7 +91,6 @@ pub(in crate::engine) struct DirBackups {
     pub(in crate::engine) checkpoints: Vec<CheckpointBackup>,
 }
 
-/// One checkpoint that the apply writes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::engine) struct CheckpointBackup {
     pub(in crate::engine) name: String,
@@ -104,7 +101,6 @@ pub(in crate::engine) struct CheckpointBackup {
     pub(in crate::engine) len: u64,
 }
 
-/// A writer for the journal.
 #[derive(Debug)]
 pub(in crate::engine) struct Journal {
     path: PathBuf,
@@ -134,7 +130,6 @@ impl Journal {
         Ok(this)
     }
 
-    /// Opens a plan's journal for appending.
     pub(in crate::engine) fn append_to(state_dir: &Path, hash: &str) -> Result<Self, DiskError> {
         let dir = journals(state_dir);
         create_dirs(&dir)?;
@@ -178,7 +173,6 @@ pub(in crate::engine) struct JournalDir {
     pub(in crate::engine) final_stamps: Option<Vec<FileStamp>>,
 }
 
-/// The parsed contents of a journal.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::engine) struct JournalContents {
     /// The start of the latest run.
@@ -200,14 +194,11 @@ impl JournalContents {
     /// Reads a plan's journal; `None` if the plan was never applied.
     pub(in crate::engine) fn read(state_dir: &Path, hash: &str) -> Result<Option<Self>, EngineError> {
         let path = journal_path(state_dir, hash);
-        let bytes = match std::fs::read(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(DiskError::new(DiskAction::Read, &path, error).into()),
+        let Some(bytes) = read_if_exists(&path)? else {
+            return Ok(None);
         };
         let mut text: Option<Self> = None;
-        let lines: Vec<&[u8]> = bytes.split_inclusive(|byte| *byte == b'\n').collect();
-        for (number, line) in lines.iter().enumerate() {
+        for (number, line) in bytes.split_inclusive(|byte| *byte == b'\n').enumerate() {
             let Some(line) = line.strip_suffix(b"\n") else {
                 break;
             };
@@ -223,10 +214,7 @@ impl JournalContents {
                 }
                 // A later run terminated this torn line with a space; see `end_torn_line`.
                 Err(_) if line.is_empty() || line.ends_with(b" ") => {}
-                Err(error) => {
-                    let cause = format!("line {}: {error}", number + 1);
-                    return Err(EngineError::damaged(&path, &cause));
-                }
+                Err(error) => return Err(EngineError::damaged(&path, &format!("line {}: {error}", number + 1))),
             }
         }
         Ok(text)
@@ -258,8 +246,7 @@ impl JournalContents {
         match line {
             JournalLine::Begin(_) => {}
             JournalLine::Log { dir, partition, kept } => {
-                let log = self.logs.entry((dir, partition)).or_default();
-                log.backups.extend(kept);
+                self.logs.entry((dir, partition)).or_default().backups.extend(kept);
             }
             JournalLine::Dir { dir, kept } => {
                 // Keep the first record, which has the original files.
@@ -286,8 +273,7 @@ impl JournalContents {
     /// Returns the reason why the plan cannot be undone, if the journal alone shows one.
     pub(in crate::engine) fn undo_blocker(&self) -> Option<String> {
         if let Some((by, at)) = &self.undone {
-            let by = by.get(..8).unwrap_or(by);
-            return Some(format!("it was already undone at {} by plan {by}", at.utc_text()));
+            return Some(format!("it was already undone at {} by plan {}", at.utc_text(), short_hash(by)));
         }
         if let Some(at) = self.purged {
             return Some(format!("its backup was purged at {}", at.utc_text()));
@@ -303,18 +289,8 @@ impl JournalContents {
 
 /// Returns the hashes of the plans that have a journal, sorted.
 pub(in crate::engine) fn journal_hashes(state_dir: &Path) -> Result<Vec<String>, EngineError> {
-    let dir = journals(state_dir);
-    let entries = match std::fs::read_dir(&dir) {
-        Ok(entries) => entries,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(DiskError::new(DiskAction::List, &dir, error).into()),
-    };
-    let mut hashes: Vec<String> = entries
-        .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
-        .filter_map(|name| name.strip_suffix(".jsonl").map(str::to_owned))
-        .collect();
-    hashes.sort();
-    Ok(hashes)
+    let names = file_names(&journals(state_dir))?;
+    Ok(names.iter().filter_map(|name| name.strip_suffix(".jsonl")).map(str::to_owned).collect())
 }
 
 /// Atomically rewrites a journal without its backup records, and appends `purged`.
@@ -325,19 +301,16 @@ pub(in crate::engine) fn drop_backup_records(
     purged: JournalLine,
 ) -> Result<(), EngineError> {
     let path = journal_path(state_dir, hash);
-    let temp = path.with_extension("tmp");
     let mut lines = vec![JournalLine::Begin(text.begin.clone())];
     lines.extend(text.ended.clone().map(|outcome| JournalLine::End { outcome }));
-    let undone = text.undone.clone();
-    lines.extend(undone.map(|(by, at)| JournalLine::Undone { by, at }));
+    lines.extend(text.undone.clone().map(|(by, at)| JournalLine::Undone { by, at }));
     lines.push(purged);
     let mut bytes = Vec::new();
     for line in lines {
         serde_json::to_writer(&mut bytes, &line).map_err(|error| EngineError::damaged(&path, &error))?;
         bytes.push(b'\n');
     }
-    write_synced(&temp, &bytes)?;
-    files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
+    replace_synced(&path, &path.with_extension("tmp"), &bytes)?;
     Ok(sync_dir(&journals(state_dir))?)
 }
 

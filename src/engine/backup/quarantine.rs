@@ -10,7 +10,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskAction, DiskError, Ownership, Storage, files};
+use crate::disk::{DiskAction, DiskError, Ownership, Storage, files, if_exists};
 use crate::engine::EngineError;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::{hash_range, hole_at_end, is_zeros};
@@ -43,12 +43,17 @@ impl RemovedRange<'_> {
         self.from == 0 && self.until >= self.stamp.len
     }
 
+    /// Returns the record of the whole file, still without a backup. It takes its owner from the file `model`.
+    fn saved_file(&self, model: &Path) -> Result<SavedFile, DiskError> {
+        let owner = file_owner(&Ownership::of(model).map_err(DiskError::of(DiskAction::Stat, model))?);
+        Ok(SavedFile { path: None, len: self.stamp.len, hole: 0, sha256: None, mtime_ns: self.stamp.mtime_ns, owner })
+    }
+
     fn can_be_linked(&self) -> bool {
         !self.in_place && self.is_whole()
     }
 }
 
-/// The result of backing up one range.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::engine) struct RangeBackup {
     /// The record that an undo needs; `None` without a quarantine.
@@ -99,8 +104,7 @@ impl QuarantineDir<'_> {
             0
         };
         let hash = || hash_until(cut.until - hole);
-        let there = self.storage.stat(&target);
-        let taken = match there {
+        let taken = match self.storage.stat(&target) {
             Ok(stat) if stat.len != len => self.link_or_copy(cut, zeros, hole, &target)?,
             Ok(stat) if stat.inode == cut.stamp.inode && !cut.in_place => BackupMethod::Linked,
             Ok(_) => BackupMethod::Copied,
@@ -120,7 +124,7 @@ impl QuarantineDir<'_> {
                 Some(hash)
             }
         };
-        let owner = Ownership::of(cut.path).map_err(DiskError::of(DiskAction::Stat, cut.path))?;
+        let saved = cut.saved_file(cut.path)?;
         tracing::debug!(target: "engine", path = ?cut.path, from = cut.from, len, method = ?taken, "Backed up a range");
         let is_zeros = matches!(taken, BackupMethod::Nothing | BackupMethod::Hole);
         Ok(RangeBackup {
@@ -129,8 +133,7 @@ impl QuarantineDir<'_> {
                 len,
                 hole,
                 sha256: if is_zeros { None } else { sha256.clone() },
-                mtime_ns: cut.stamp.mtime_ns,
-                owner: file_owner(&owner),
+                ..saved
             }),
             path: (taken != BackupMethod::Nothing).then_some(target),
             sha256: match cut.quarantine {
@@ -149,16 +152,8 @@ impl QuarantineDir<'_> {
             files::copy_link(cut.path, target).map_err(DiskError::of(DiskAction::Copy, cut.path))?;
         }
         let dir = cut.path.parent().unwrap_or(cut.path);
-        let owner = Ownership::of(dir).map_err(DiskError::of(DiskAction::Stat, dir))?;
-        let file = path.is_some().then(|| SavedFile {
-            path: path.clone(),
-            len: cut.until,
-            hole: 0,
-            sha256: None,
-            mtime_ns: cut.stamp.mtime_ns,
-            owner: file_owner(&owner),
-        });
-        Ok(RangeBackup { file, path, sha256: None })
+        let file = SavedFile { path: path.clone(), len: cut.until, ..cut.saved_file(dir)? };
+        Ok(RangeBackup { file: self.root.map(|_| file), path, sha256: None })
     }
 
     /// Hard-links a whole file, or copies the range. Zeros take no space.
@@ -220,15 +215,7 @@ impl QuarantineDir<'_> {
         if !self.storage.stat(&path).is_ok_and(|stat| stat.inode == stamp.inode) {
             self.storage.link(cut.path, &path)?;
         }
-        let owner = Ownership::of(cut.path).map_err(DiskError::of(DiskAction::Stat, cut.path))?;
-        let file = SavedFile {
-            path: Some(path.clone()),
-            len: stamp.len,
-            hole: 0,
-            sha256: None,
-            mtime_ns: stamp.mtime_ns,
-            owner: file_owner(&owner),
-        };
+        let file = SavedFile { path: Some(path.clone()), ..cut.saved_file(cut.path)? };
         Ok(RangeBackup { file: self.root.map(|_| file), path: Some(path), sha256: None })
     }
 }
@@ -242,7 +229,6 @@ fn copy(storage: &dyn Storage, from: &Path, position: u64, len: u64, hole: u64, 
     Ok(())
 }
 
-/// Returns a plan's folder in the quarantine.
 pub(in crate::engine) fn plan_folder(quarantine: &Path, hash: &str) -> PathBuf {
     quarantine.join(hash)
 }
@@ -254,10 +240,7 @@ pub(in crate::engine) fn restore_to_temp(
     temp: &Path,
 ) -> Result<(), EngineError> {
     // Remove the file of a killed run first, because a link would not replace it.
-    match storage.remove(temp) {
-        Err(error) if !error.is_not_found() => return Err(error.into()),
-        _ => {}
-    }
+    if_exists(storage.remove(temp))?;
     let owner = ownership(&kept.owner);
     let Some(source) = &kept.path else {
         storage.write_file(temp, b"", &owner)?;
@@ -279,7 +262,6 @@ pub(in crate::engine) fn restore_to_temp(
     Ok(storage.set_mtime(temp, kept.mtime_ns)?)
 }
 
-/// Checks whether the backup is of a symbolic link.
 fn is_link(kept: &SavedFile) -> bool {
     kept.sha256.is_none() && kept.path.as_ref().is_some_and(|path| path.is_symlink())
 }
@@ -306,7 +288,6 @@ pub(in crate::engine) fn verify_backup(storage: &dyn Storage, kept: &SavedFile) 
     Ok(())
 }
 
-/// Returns the quarantine path for a range.
 fn backup_path(root: &Path, cut: RemovedRange<'_>) -> PathBuf {
     let mut path = root.to_owned();
     // The quarantine mirrors the absolute path of the original.
@@ -329,8 +310,7 @@ pub(in crate::engine) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 
 /// Checks whether `path` is the second name of a file with bad sectors.
 pub(in crate::engine) fn is_original(path: &Path) -> bool {
-    let name = path.file_name().and_then(|name| name.to_str());
-    name.is_some_and(|name| name.starts_with(ORIGINAL_PREFIX))
+    path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(ORIGINAL_PREFIX))
 }
 
 #[cfg(test)]

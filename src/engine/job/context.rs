@@ -1,7 +1,7 @@
 //! The state that a job shares with its observers: progress counters, the cancellation flag and the event sink.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use crate::engine::{DirProgress, EngineError, JobEvent, Phase, Progress};
@@ -12,7 +12,7 @@ pub(in crate::engine) type Emit = Box<dyn FnMut(JobEvent) + Send>;
 /// The state that all threads of one job share.
 pub(in crate::engine) struct JobContext {
     cancelled: AtomicBool,
-    phase: AtomicU8,
+    phase: Mutex<Phase>,
     steps_done: AtomicU64,
     steps_total: AtomicU64,
     dirs: Vec<DirCounters>,
@@ -26,8 +26,7 @@ pub(in crate::engine) struct JobContext {
     pub(in crate::engine) is_trial: bool,
 }
 
-/// The counters of one log dir.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(in crate::engine) struct DirCounters {
     log_dir: PathBuf,
     pub(in crate::engine) bytes_done: AtomicU64,
@@ -40,19 +39,10 @@ pub(in crate::engine) struct DirCounters {
 impl JobContext {
     /// Creates the context with one set of counters for each of `log_dirs`, in order.
     pub(in crate::engine) fn new(log_dirs: &[PathBuf], emit: Emit) -> Self {
-        let dirs = log_dirs
-            .iter()
-            .map(|log_dir| DirCounters {
-                log_dir: log_dir.clone(),
-                bytes_done: AtomicU64::new(0),
-                bytes_total: AtomicU64::new(0),
-                logs_done: AtomicU64::new(0),
-                logs_total: AtomicU64::new(0),
-            })
-            .collect();
+        let dirs = log_dirs.iter().map(|dir| DirCounters { log_dir: dir.clone(), ..DirCounters::default() }).collect();
         Self {
             cancelled: AtomicBool::new(false),
-            phase: AtomicU8::new(0),
+            phase: Mutex::default(),
             steps_done: AtomicU64::new(0),
             steps_total: AtomicU64::new(0),
             dirs,
@@ -63,7 +53,6 @@ impl JobContext {
         }
     }
 
-    /// Asks the job to stop.
     pub(in crate::engine) fn cancel(&self) {
         self.cancelled.store(true, Ordering::Relaxed);
     }
@@ -87,7 +76,7 @@ impl JobContext {
 
     /// Sets the phase and emits the matching event.
     pub(in crate::engine) fn enter(&self, phase: Phase) {
-        self.phase.store(phase as u8, Ordering::Relaxed);
+        *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
         self.emit(JobEvent::Phase { phase });
     }
 
@@ -120,24 +109,20 @@ impl JobContext {
         self.dirs.get(index)
     }
 
-    /// Returns a snapshot of all counters.
     pub(in crate::engine) fn progress(&self) -> Progress {
         let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let dirs = self.dirs.iter().map(|dir| DirProgress {
+            log_dir: dir.log_dir.clone(),
+            bytes_done: of(&dir.bytes_done).min(of(&dir.bytes_total)),
+            bytes_total: of(&dir.bytes_total),
+            logs_done: of(&dir.logs_done),
+            logs_total: of(&dir.logs_total),
+        });
         Progress {
-            phase: phase_of(self.phase.load(Ordering::Relaxed)),
+            phase: *self.phase.lock().unwrap_or_else(PoisonError::into_inner),
             steps_done: of(&self.steps_done),
             steps_total: of(&self.steps_total),
-            dirs: self
-                .dirs
-                .iter()
-                .map(|dir| DirProgress {
-                    log_dir: dir.log_dir.clone(),
-                    bytes_done: of(&dir.bytes_done).min(of(&dir.bytes_total)),
-                    bytes_total: of(&dir.bytes_total),
-                    logs_done: of(&dir.logs_done),
-                    logs_total: of(&dir.logs_total),
-                })
-                .collect(),
+            dirs: dirs.collect(),
         }
     }
 }
@@ -146,21 +131,6 @@ impl std::fmt::Debug for JobContext {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("JobContext").field("progress", &self.progress()).finish_non_exhaustive()
     }
-}
-
-fn phase_of(number: u8) -> Phase {
-    [
-        Phase::Listing,
-        Phase::Scanning,
-        Phase::Checking,
-        Phase::Applying,
-        Phase::Syncing,
-        Phase::HandingOver,
-        Phase::Ended,
-    ]
-    .into_iter()
-    .find(|phase| *phase as u8 == number)
-    .unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ use serde::{Deserialize, Serialize};
 use super::process::ProcessId;
 use super::spec::{JobId, JobSpec};
 use crate::disk::{BrokerUser, DiskAction, DiskError, files};
-use crate::engine::store::plan_store::{create_dirs, write_synced};
+use crate::engine::store::plan_store::{create_dirs, replace_synced, write_synced};
 use crate::engine::{EngineError, JobOutcome, Progress};
 use crate::terms::Timestamp;
 
@@ -53,7 +53,6 @@ pub(in crate::engine) struct SpecFile {
     pub(in crate::engine) broker_user: Option<BrokerUser>,
 }
 
-/// The folder of one job.
 #[derive(Debug, Clone)]
 pub(in crate::engine) struct JobDir {
     dir: PathBuf,
@@ -76,9 +75,7 @@ impl JobDir {
             let dir = jobs.join(&id.0);
             match files::create_dir(&dir, 0o700) {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-                Err(error) => {
-                    return Err(DiskError::new(DiskAction::Create, &dir, error).into());
-                }
+                Err(error) => return Err(DiskError::new(DiskAction::Create, &dir, error).into()),
                 Ok(()) => {
                     let lock = File::open(&dir).ok().filter(|file| file.try_lock().is_ok());
                     let this = Self { dir, _lock: lock.map(Arc::new) };
@@ -124,9 +121,7 @@ impl JobDir {
         let text = ProcessId::of(pid).map(ProcessId::to_text);
         // Both the parent and the job write this file, and a reader must never see it half-written.
         let temp = self.file(&format!("pid.{}", std::process::id()));
-        write_synced(&temp, text.unwrap_or_default().as_bytes())?;
-        let whole = self.file("pid");
-        files::rename(&temp, &whole).map_err(DiskError::of(DiskAction::Rename, &temp))
+        replace_synced(&self.file("pid"), &temp, text.unwrap_or_default().as_bytes())
     }
 
     /// Checks whether the folder's creator is still about to record the job's process.
@@ -155,11 +150,8 @@ impl JobDir {
     /// Writes the job's outcome atomically.
     pub(in crate::engine) fn write_outcome(&self, outcome: &JobOutcome) -> Result<(), EngineError> {
         let path = self.file("outcome");
-        let temp = self.file("outcome.tmp");
         let text = serde_json::to_vec(outcome).map_err(|error| EngineError::damaged(&path, &error))?;
-        write_synced(&temp, &text)?;
-        files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
-        Ok(())
+        Ok(replace_synced(&path, &self.file("outcome.tmp"), &text)?)
     }
 
     /// Asks the job to stop after its current step.
@@ -188,7 +180,6 @@ fn job_id(started_at: Timestamp, plan: &str, number: u32) -> JobId {
     })
 }
 
-/// A writer for the progress file.
 #[derive(Debug)]
 pub(in crate::engine) struct ProgressFile {
     file: File,
@@ -198,12 +189,8 @@ pub(in crate::engine) struct ProgressFile {
 impl ProgressFile {
     /// Creates the file, large enough for what `first` will grow to.
     pub(in crate::engine) fn create(path: &Path, first: &Progress) -> Result<Self, DiskError> {
-        let paths: usize = first
-            .dirs
-            .iter()
-            // JSON escaping can turn one byte of a path into six characters.
-            .map(|dir| BYTES_PER_DIR + 6 * dir.log_dir.as_os_str().len())
-            .sum();
+        // JSON escaping can turn one byte of a path into six characters.
+        let paths: usize = first.dirs.iter().map(|dir| BYTES_PER_DIR + 6 * dir.log_dir.as_os_str().len()).sum();
         let size = (PROGRESS_HEADER_LEN + BYTES_PER_DIR + paths).next_multiple_of(4096);
         let file = files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
         let this = Self { file, size };
@@ -226,23 +213,17 @@ impl ProgressFile {
 
 /// Reads the counters; `None` if the file is missing or was half-written on every attempt.
 pub(in crate::engine) fn read_progress(path: &Path) -> Option<Progress> {
-    (0..50).find_map(|_| {
-        let bytes = std::fs::read(path).ok()?;
-        decode_progress(&bytes).ok()
-    })
+    (0..50).find_map(|_| decode_progress(&std::fs::read(path).ok()?))
 }
 
-fn decode_progress(bytes: &[u8]) -> Result<Progress, EngineError> {
-    let damaged = |cause: &str| EngineError::damaged("progress", &cause);
-    let body = bytes.strip_prefix(PROGRESS_MAGIC).ok_or_else(|| damaged("the file signature is missing"))?;
-    let (len, body) = body.split_first_chunk().ok_or_else(|| damaged("too short"))?;
-    let (crc, body) = body.split_first_chunk().ok_or_else(|| damaged("too short"))?;
-    let len = usize::try_from(u64::from_be_bytes(*len)).map_err(|_| damaged("length"))?;
-    let text = body.get(..len).ok_or_else(|| damaged("length"))?;
+fn decode_progress(bytes: &[u8]) -> Option<Progress> {
+    let (len, body) = bytes.strip_prefix(PROGRESS_MAGIC)?.split_first_chunk()?;
+    let (crc, body) = body.split_first_chunk()?;
+    let text = body.get(..usize::try_from(u64::from_be_bytes(*len)).ok()?)?;
     if crate::format::checksum::crc32c(text) != u32::from_be_bytes(*crc) {
-        return Err(damaged("half-written"));
+        return None;
     }
-    serde_json::from_slice(text).map_err(|error| damaged(&error.to_string()))
+    serde_json::from_slice(text).ok()
 }
 
 #[cfg(test)]
@@ -308,7 +289,7 @@ mod tests {
 
     #[test]
     fn a_torn_file_yields_no_progress() {
-        assert!(decode_progress(b"").is_err());
-        assert!(decode_progress(b"KRPROG01\0\0\0\0\0\0\0\x05\0\0\0\0{}").is_err());
+        assert!(decode_progress(b"").is_none());
+        assert!(decode_progress(b"KRPROG01\0\0\0\0\0\0\0\x05\0\0\0\0{}").is_none());
     }
 }

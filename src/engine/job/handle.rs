@@ -15,9 +15,9 @@ use serde::Deserialize;
 
 use super::folder::{JobDir, jobs_dir, read_progress};
 use super::spec::{JobId, JobSpec};
-use crate::disk::{BrokerUser, DiskAction, DiskError, changes_forbidden, files};
+use crate::disk::{BrokerUser, DiskAction, DiskError, changes_forbidden, files, if_exists};
 use crate::engine::backup::journal::JournalContents;
-use crate::engine::store::plan_store::StoredPlan;
+use crate::engine::store::plan_store::{StoredPlan, file_names};
 use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
 use crate::terms::{CommandLine, Order, Timestamp};
 
@@ -169,10 +169,8 @@ impl JobHandle {
 
     fn new_events<E>(&mut self, decode: Decode<E>) -> Result<Vec<E>, EngineError> {
         let path = self.dir.file("events.jsonl");
-        let mut file = match File::open(&path) {
-            Ok(file) => file,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(DiskError::new(DiskAction::Open, &path, error).into()),
+        let Some(mut file) = if_exists(File::open(&path).map_err(DiskError::of(DiskAction::Open, &path)))? else {
+            return Ok(Vec::new());
         };
         let mut bytes = Vec::new();
         file.seek(SeekFrom::Start(self.events_read))
@@ -265,16 +263,8 @@ pub(crate) fn request_stop(state_dir: &Path, id: &JobId) -> Result<(), EngineErr
 
 /// Returns all jobs of a state dir, oldest first; a folder without a readable spec is left out.
 pub fn list_jobs(state_dir: &Path) -> Result<Vec<JobSummary>, EngineError> {
-    let jobs = jobs_dir(state_dir);
-    let entries = match std::fs::read_dir(&jobs) {
-        Ok(entries) => entries,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(DiskError::new(DiskAction::List, &jobs, error).into()),
-    };
-    let mut summaries: Vec<(SystemTime, JobSummary)> = entries
-        .filter_map(|entry| entry.ok()?.file_name().into_string().ok()?.parse().ok())
-        .filter_map(|id: JobId| summary(state_dir, id).ok())
-        .collect();
+    let ids = file_names(&jobs_dir(state_dir))?.into_iter().filter_map(|name| name.parse().ok());
+    let mut summaries: Vec<(SystemTime, JobSummary)> = ids.filter_map(|id| summary(state_dir, id).ok()).collect();
     // An id has a resolution of one second. The spec's modification time is more exact and never changes.
     summaries.order_by(|(at_a, a), (at_b, b)| (at_a, &a.id).cmp(&(at_b, &b.id)));
     Ok(summaries.into_iter().map(|(_, job)| job).collect())
@@ -327,10 +317,7 @@ fn state_of(dir: &JobDir) -> JobState {
     match dir.outcome() {
         Some(outcome) => JobState::Ended(outcome),
         None if running => JobState::Running,
-        None => {
-            let outcome = dir.outcome().or_else(|| journal_outcome(dir));
-            outcome.map_or(JobState::Killed, JobState::Ended)
-        }
+        None => dir.outcome().or_else(|| journal_outcome(dir)).map_or(JobState::Killed, JobState::Ended),
     }
 }
 

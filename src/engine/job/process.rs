@@ -39,7 +39,6 @@ impl ProcessId {
     }
 }
 
-/// Checks whether any process has this pid.
 pub(in crate::engine) fn is_alive(pid: u32) -> bool {
     Path::new("/proc").join(pid.to_string()).exists()
 }

@@ -119,15 +119,13 @@ impl EventsFile {
 
     fn emit(self: &Arc<Self>) -> Emit {
         let this = Arc::clone(self);
-        Box::new(move |event| {
-            this.buffered.lock().unwrap_or_else(PoisonError::into_inner).push(event);
-        })
+        Box::new(move |event| this.buffered.lock().unwrap_or_else(PoisonError::into_inner).push(event))
     }
 
     fn flush(&self) {
-        let said = std::mem::take(&mut *self.buffered.lock().unwrap_or_else(PoisonError::into_inner));
+        let events = std::mem::take(&mut *self.buffered.lock().unwrap_or_else(PoisonError::into_inner));
         let mut lines = Vec::new();
-        for event in said {
+        for event in events {
             if serde_json::to_writer(&mut lines, &event).is_ok() {
                 lines.push(b'\n');
             }
@@ -139,10 +137,7 @@ impl EventsFile {
 
 /// Turns signals into a stop request. Call this before other threads start, because they inherit the signal mask.
 fn stop_on_signals(context: &Arc<JobContext>) {
-    let mut signals = SigSet::empty();
-    for signal in [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP] {
-        signals.add(signal);
-    }
+    let signals = SigSet::from_iter([Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP]);
     if signals.thread_block().is_err() {
         return;
     }

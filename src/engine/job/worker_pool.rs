@@ -42,7 +42,6 @@ struct VolumeQueue<L, S> {
     scans: VecDeque<S>,
 }
 
-/// A worker's next task.
 #[derive(Debug)]
 pub(in crate::engine) enum WorkerTask<L, S> {
     /// Process one partition from start to end.
@@ -62,19 +61,15 @@ pub(in crate::engine) struct Permit<'a, L, S> {
 impl<L, S> WorkerPool<L, S> {
     /// Creates the queues from each volume's number of permits and its partitions in order.
     pub(in crate::engine) fn new(volumes: impl IntoIterator<Item = (usize, Vec<L>)>) -> Self {
-        let volumes = volumes
-            .into_iter()
-            .map(|(places, logs)| VolumeQueue {
-                permits: places.max(1),
-                taken: 0,
-                logs: logs.into(),
-                scans: VecDeque::new(),
-            })
-            .collect();
-        Self {
-            state: Mutex::new(PoolState { volumes, drivers: 0, waiting: 0, stopped: false }),
-            changed: Condvar::new(),
-        }
+        let queue = |(permits, logs): (usize, Vec<L>)| VolumeQueue {
+            permits: permits.max(1),
+            taken: 0,
+            logs: logs.into(),
+            scans: VecDeque::new(),
+        };
+        let volumes = volumes.into_iter().map(queue).collect();
+        let state = PoolState { volumes, drivers: 0, waiting: 0, stopped: false };
+        Self { state: Mutex::new(state), changed: Condvar::new() }
     }
 
     /// Returns how many workers the queued partitions can keep busy.
@@ -92,8 +87,7 @@ impl<L, S> WorkerPool<L, S> {
             if let Some((work, volume)) = state.pick() {
                 let drives = matches!(work, WorkerTask::Log(_));
                 state.drivers += usize::from(drives);
-                let place = Permit { pool: self, volume, drives };
-                return Some((work, place));
+                return Some((work, Permit { pool: self, volume, drives }));
             }
             if state.is_done() {
                 return None;

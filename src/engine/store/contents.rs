@@ -128,8 +128,7 @@ impl PlanContents {
 
     /// Returns what was spilled.
     pub(in crate::engine) fn into_staging(self) -> Option<DraftFolder> {
-        let mut staging = self.staging.lock().unwrap_or_else(PoisonError::into_inner);
-        staging.take()
+        self.staging.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
     /// Moves a content's bytes to the state dir. They stay in memory if that fails.
@@ -157,9 +156,6 @@ impl PlanContents {
     }
 }
 
-/// The position and length of each content, by its hash.
-type ContentRanges = HashMap<String, (u64, u64)>;
-
 /// A file of contents, named by their hashes.
 #[derive(Debug)]
 pub(in crate::engine) struct ContentPack {
@@ -168,9 +164,10 @@ pub(in crate::engine) struct ContentPack {
     state: Mutex<PackState>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct PackState {
-    extents: ContentRanges,
+    /// The position and length of each content, by its hash.
+    extents: HashMap<String, (u64, u64)>,
     end: u64,
 }
 
@@ -178,7 +175,7 @@ impl ContentPack {
     pub(in crate::engine) fn create(path: &Path) -> Result<Self, DiskError> {
         let mut file = files::create_new(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
         file.write_all(PACK_MAGIC).map_err(DiskError::of(DiskAction::Write, path))?;
-        let state = PackState { extents: ContentRanges::new(), end: PACK_MAGIC.len() as u64 };
+        let state = PackState { extents: HashMap::new(), end: PACK_MAGIC.len() as u64 };
         Ok(Self { path: path.to_owned(), file, state: Mutex::new(state) })
     }
 
@@ -192,15 +189,14 @@ impl ContentPack {
         if &magic != PACK_MAGIC {
             return Err(EngineError::damaged(path, "it does not begin with KRCONT01"));
         }
-        let mut state = PackState { extents: ContentRanges::new(), end: PACK_MAGIC.len() as u64 };
+        let mut state = PackState { extents: HashMap::new(), end: PACK_MAGIC.len() as u64 };
         while state.end < len {
             let mut header = [0; ENTRY_HEADER_LEN];
             file.read_exact_at(&mut header, state.end).map_err(read)?;
             let (hash, size) = header.split_at(HASH_LEN);
             let size = u64::from_be_bytes(size.try_into().unwrap_or_default());
             let start = state.end + ENTRY_HEADER_LEN as u64;
-            let end = start.checked_add(size).filter(|end| *end <= len);
-            let Some(end) = end else {
+            let Some(end) = start.checked_add(size).filter(|end| *end <= len) else {
                 return Err(EngineError::damaged(path, &"an entry extends past the end of the file"));
             };
             state.extents.insert(hex(hash), (start, size));
@@ -247,10 +243,7 @@ impl ContentPack {
 
     /// Returns a content's bytes for the planning that has just stored them. Never write these to a log dir.
     fn unchecked_bytes(&self, content: &StepContent) -> Result<Arc<[u8]>, EngineError> {
-        let place = {
-            let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-            state.extents.get(&content.sha256).copied()
-        };
+        let place = self.state.lock().unwrap_or_else(PoisonError::into_inner).extents.get(&content.sha256).copied();
         let (start, len) = place.ok_or_else(|| self.damaged(content, "missing"))?;
         let size = usize::try_from(len).map_err(|_| self.damaged(content, "too large"))?;
         let mut bytes: Arc<[u8]> = std::iter::repeat_n(0, size).collect();

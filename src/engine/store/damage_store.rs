@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::plan_store::create_dirs;
+use super::plan_store::{create_dirs, file_names};
 use crate::disk::{DiskAction, DiskError, files};
 use crate::format::file_name::DirName;
 use crate::log::{DamagedPlace, Finding};
@@ -24,7 +24,6 @@ pub(in crate::engine) struct DamageRecord {
     pub(in crate::engine) subject: DamageSubject,
 }
 
-/// What a record is about.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(in crate::engine) enum DamageSubject {
@@ -40,7 +39,6 @@ struct DamageFile {
     records: Vec<DamageRecord>,
 }
 
-/// The records of one state dir.
 #[derive(Debug)]
 pub(in crate::engine) struct DamageStore {
     folder: PathBuf,
@@ -53,19 +51,12 @@ impl DamageStore {
     /// Reads all records. A file that cannot be read or parsed is skipped, and the next `verify` replaces it.
     pub(in crate::engine) fn open(state_dir: &Path, is_writable: bool) -> Self {
         let folder = state_dir.join("damage");
-        let mut paths: Vec<PathBuf> = fs::read_dir(&folder)
-            .into_iter()
-            .flatten()
-            .filter_map(|entry| Some(entry.ok()?.path()))
-            .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
-            .collect();
-        paths.sort();
+        let paths = file_names(&folder).unwrap_or_default().into_iter().map(|name| folder.join(name));
         let mut partitions: HashMap<_, Vec<_>> = HashMap::new();
-        for path in paths {
+        for path in paths.filter(|path| path.extension().is_some_and(|extension| extension == "json")) {
             let bytes = fs::read(&path).unwrap_or_default();
             if let Ok(file) = serde_json::from_slice::<DamageFile>(&bytes) {
-                let files = partitions.entry(file.dir_name).or_default();
-                files.push((path, file.records));
+                partitions.entry(file.dir_name).or_default().push((path, file.records));
             } else {
                 tracing::debug!(target: "engine", ?path, "Skipped an unreadable damage record");
             }
@@ -75,8 +66,7 @@ impl DamageStore {
 
     /// Returns the records of a partition from every log dir, so that they follow a partition that is moved.
     pub(in crate::engine) fn records(&self, dir_name: &str) -> impl Iterator<Item = &DamageRecord> {
-        let files = self.partitions.get(dir_name).into_iter().flatten();
-        files.flat_map(|(_, records)| records)
+        self.partitions.get(dir_name).into_iter().flatten().flat_map(|(_, records)| records)
     }
 
     /// Returns the records that the next scan of this partition dir replaces.
@@ -98,30 +88,22 @@ impl DamageStore {
         dir_name: &str,
         records: Vec<DamageRecord>,
     ) -> Result<(), DiskError> {
-        let files = self.partitions.get(dir_name);
-        if !self.is_writable || records.is_empty() && files.is_none() {
+        if !self.is_writable || self.records_in(log_dir, dir_name) == records {
             return Ok(());
         }
         let path = self.path(log_dir, dir_name);
-        if self.records_in(log_dir, dir_name) == records {
-            return Ok(());
-        }
         if records.is_empty() {
             return files::remove_file(&path).map_err(DiskError::of(DiskAction::Remove, &path));
         }
         create_dirs(&self.folder)?;
-        let dir_name = dir_name.to_owned();
-        write_atomically(&path, &DamageFile { dir_name, records }).map_err(DiskError::of(DiskAction::Write, &path))
+        let content = DamageFile { dir_name: dir_name.to_owned(), records };
+        let write = || files::replace(&path, &serde_json::to_vec(&content)?, files::PRIVATE);
+        write().map_err(DiskError::of(DiskAction::Write, &path))
     }
 }
 
 /// Returns the partitions in which a scan has recorded damage.
 pub(crate) fn damaged_partitions(state_dir: &Path) -> BTreeSet<TopicPartition> {
     let names = DamageStore::open(state_dir, false).partitions.into_keys();
-    let partitions = names.filter_map(|name| DirName::parse(&name).partition().cloned());
-    partitions.collect()
-}
-
-fn write_atomically(path: &Path, content: &DamageFile) -> std::io::Result<()> {
-    files::replace(path, &serde_json::to_vec(content)?, files::PRIVATE)
+    names.filter_map(|name| DirName::parse(&name).partition().cloned()).collect()
 }

@@ -12,7 +12,6 @@ use super::admin_store::{read, write};
 use super::route_store::key_of;
 use crate::engine::EngineError;
 
-/// The stored losses of one broker.
 #[derive(Debug)]
 pub(crate) struct LossStore {
     dir: PathBuf,

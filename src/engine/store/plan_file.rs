@@ -35,8 +35,7 @@ const ROWS_PER_CHUNK: usize = 8192;
 
 /// Serializes a plan, which is unchanged afterwards. A path that is not UTF-8 is an error.
 pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
-    let dirs = plan.log_dirs.iter_mut();
-    let logs: Vec<_> = dirs.map(|dir| std::mem::take(&mut dir.partitions)).collect();
+    let logs: Vec<_> = plan.log_dirs.iter_mut().map(|dir| std::mem::take(&mut dir.partitions)).collect();
     let head = packed_line(plan);
     let mut pieces = Vec::new();
     for (number, logs) in logs.iter().enumerate() {
@@ -79,8 +78,7 @@ pub(super) fn unpack(mut packed: &[u8]) -> io::Result<RecoveryPlan> {
         for piece in parallel_map(&lines, |line| read_piece(line)) {
             let (number, logs) = piece?;
             let unknown = || io::Error::other(format!("it has no log dir number {number}"));
-            let dir = plan.log_dirs.get_mut(number).ok_or_else(unknown)?;
-            dir.partitions.extend(logs);
+            plan.log_dirs.get_mut(number).ok_or_else(unknown)?.partitions.extend(logs);
         }
     }
     Ok(plan)
@@ -234,18 +232,11 @@ fn log_row(log: &PartitionPlan) -> impl Serialize {
 }
 
 fn step_rows(steps: &[Step]) -> Vec<StepRow<&str, &StepAction>> {
-    let rows = steps.iter().map(|step| {
-        let file = step.file.as_str();
-        let reason = step.reason.as_str();
-        (file, &step.action, step.quarantine, step.after_sync, reason)
-    });
-    rows.collect()
+    steps.iter().map(|step| (&*step.file, &step.action, step.quarantine, step.after_sync, &*step.reason)).collect()
 }
 
 fn stamp_rows(stamps: &[FileStamp]) -> Vec<StampRow<&str>> {
-    let stamps = stamps.iter();
-    let rows = stamps.map(|stamp| (stamp.name.as_str(), stamp.inode, stamp.len, stamp.mtime_ns));
-    rows.collect()
+    stamps.iter().map(|stamp| (stamp.name.as_str(), stamp.inode, stamp.len, stamp.mtime_ns)).collect()
 }
 
 impl From<PartitionPlanRow> for PartitionPlan {

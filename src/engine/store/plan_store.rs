@@ -22,18 +22,19 @@
 
 use std::collections::HashSet;
 use std::fs::File;
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::admin_store;
 use super::contents::ContentPack;
 use super::damage_store::{DamageRecord, DamageStore, DamageSubject};
 use super::plan_file::{self, plan_hash};
-use crate::disk::{DiskAction, DiskError, FileVersion, Storage, files, release_free_memory};
+use crate::disk::{DiskAction, DiskError, FileVersion, Storage, files, if_exists, release_free_memory};
 use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
 use crate::format::file_name::{FileKind, segment_file_name};
@@ -47,7 +48,7 @@ const LOSS: &str = "loss";
 pub(super) const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
 
-/// Makes temporary plan file names unique between threads.
+/// Makes temporary names unique between threads.
 static NEXT_TEMP_NUMBER: AtomicU64 = AtomicU64::new(0);
 
 const OUTLINE: &str = "outline";
@@ -116,22 +117,6 @@ pub(in crate::engine) struct DraftFolder {
 #[derive(Debug)]
 struct RemoveOnDrop(PathBuf);
 
-impl DraftFolder {
-    /// Creates an empty staging folder under `plans`.
-    fn create(plans: &Path) -> Result<Self, DiskError> {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        create_dirs(plans)?;
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let dir = plans.join(format!("{STAGING}{}-{number}", std::process::id()));
-        create_dirs(&dir)?;
-        let path = dir.join(CONTENTS);
-        // A dead process with the same id may have left one.
-        remove_if_there(&path)?;
-        let pack = ContentPack::create(&path)?;
-        Ok(Self { dir: RemoveOnDrop(dir), pack })
-    }
-}
-
 impl Drop for RemoveOnDrop {
     fn drop(&mut self) {
         // The folder is already gone if it became a plan's. After any other failure, the next save tries again.
@@ -151,9 +136,17 @@ impl PlanStore {
         Self { plans: state_dir.join("plans") }
     }
 
-    /// Creates a staging folder for a plan's contents.
+    /// Creates an empty staging folder for a plan's contents.
     pub(in crate::engine) fn stage(&self) -> Result<DraftFolder, DiskError> {
-        DraftFolder::create(&self.plans)
+        create_dirs(&self.plans)?;
+        let number = NEXT_TEMP_NUMBER.fetch_add(1, Ordering::Relaxed);
+        let dir = self.plans.join(format!("{STAGING}{}-{number}", std::process::id()));
+        create_dirs(&dir)?;
+        let path = dir.join(CONTENTS);
+        // A dead process with the same id may have left one.
+        remove_if_there(&path)?;
+        let pack = ContentPack::create(&path)?;
+        Ok(DraftFolder { dir: RemoveOnDrop(dir), pack })
     }
 
     /// Stores a plan durably and returns it; storing the same plan again changes nothing.
@@ -178,9 +171,7 @@ impl PlanStore {
             Ok(()) => sync_dir(&self.plans)?,
             // Another krescue stored the same plan meanwhile.
             Err(_) if folder.join(PLAN).exists() => return self.open(&hash),
-            Err(error) => {
-                return Err(DiskError::new(DiskAction::Rename, &dir.0, error).into());
-            }
+            Err(error) => return Err(DiskError::new(DiskAction::Rename, &dir.0, error).into()),
         }
         tracing::debug!(target: "engine", "Stored plan {hash}");
         Ok(StoredPlan { hash, plan, pack: pack.renamed(folder.join(CONTENTS)), _in_use: mark_in_use(&folder) })
@@ -207,8 +198,8 @@ impl PlanStore {
                 // A scan that skipped batches can give the same steps as a full read, so keep the newer record of what
                 // was read.
                 for scanned in made.segments {
-                    let mut segments = log.segments.iter_mut().rev();
-                    if let Some(known) = segments.find(|known| known.base_offset == scanned.base_offset) {
+                    let known = log.segments.iter_mut().rfind(|known| known.base_offset == scanned.base_offset);
+                    if let Some(known) = known {
                         *known = scanned;
                     }
                 }
@@ -222,10 +213,9 @@ impl PlanStore {
         let path = folder.join(PLAN);
         let number = NEXT_TEMP_NUMBER.fetch_add(1, Ordering::Relaxed);
         let temp = folder.join(format!("{PLAN}.{}.{number}", std::process::id()));
-        let written = write_plan(&temp, &mut stored.plan).map_err(|_| ());
-        let renamed = written.and_then(|()| files::rename(&temp, &path).map_err(|_| ()));
+        let is_refreshed = write_plan(&temp, &mut stored.plan).is_ok() && files::rename(&temp, &path).is_ok();
         // If the state volume is full, the stored file stays as it was. The refreshed findings are still returned.
-        if renamed.is_err() {
+        if !is_refreshed {
             let path = path.display();
             tracing::warn!(target: "engine", "krescue could not update the findings in {path}. The plan is valid.");
             let _ = files::remove_file(&temp);
@@ -250,7 +240,12 @@ impl PlanStore {
 
     /// Returns the loss account that was stored with the plan `hash`, without reading the plan.
     pub(crate) fn saved_loss(&self, hash: &str) -> Option<LossAccount> {
-        serde_json::from_slice(&std::fs::read(self.plans.join(hash).join(format!("{LOSS}.json"))).ok()?).ok()
+        self.side_file(hash, LOSS)
+    }
+
+    /// Reads a file beside the plan `hash`; `None` if it is missing or damaged.
+    fn side_file<T: DeserializeOwned>(&self, hash: &str, name: &str) -> Option<T> {
+        serde_json::from_slice(&std::fs::read(self.plans.join(hash).join(format!("{name}.json"))).ok()?).ok()
     }
 
     /// Returns the stored plan whose hash begins with `prefix`, at least 8 hex digits of any case.
@@ -270,17 +265,7 @@ impl PlanStore {
 
     /// Returns the hashes of all stored plans, sorted.
     pub fn hashes(&self) -> Result<Vec<String>, EngineError> {
-        let entries = match std::fs::read_dir(&self.plans) {
-            Ok(entries) => entries,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(DiskError::new(DiskAction::List, &self.plans, error).into()),
-        };
-        let mut hashes: Vec<String> = entries
-            .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
-            .filter(|name| is_plan_hash(name))
-            .collect();
-        hashes.sort();
-        Ok(hashes)
+        Ok(file_names(&self.plans)?.into_iter().filter(|name| is_plan_hash(name)).collect())
     }
 
     /// Returns the stored recovery plans of these log dirs, newest first. Each is read lazily.
@@ -290,15 +275,8 @@ impl PlanStore {
 
     /// Returns the hashes of those plans. It reads only the first line of each plan.
     fn recovery_hashes<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = String> + 'a {
-        let mut by_time: Vec<(std::time::SystemTime, String)> = self
-            .hashes()
-            .unwrap_or_default()
-            .into_iter()
-            .filter_map(|hash| {
-                let written = std::fs::metadata(self.plans.join(&hash)).ok()?;
-                Some((written.modified().ok()?, hash))
-            })
-            .collect();
+        let with_time = |hash: String| Some((std::fs::metadata(self.plans.join(&hash)).ok()?.modified().ok()?, hash));
+        let mut by_time: Vec<_> = self.hashes().unwrap_or_default().into_iter().filter_map(with_time).collect();
         by_time.sort();
         by_time.into_iter().rev().map(|(_, hash)| hash).filter(move |hash| {
             File::open(self.plans.join(hash).join(PLAN))
@@ -353,10 +331,8 @@ impl PlanStore {
 
     /// Returns the outlines of [`Self::recoveries`], each in the order of `log_dirs`.
     pub(crate) fn outlines<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = Vec<DirOutline>> + 'a {
-        self.recovery_hashes(log_dirs).filter_map(|hash| {
-            let bytes = std::fs::read(self.plans.join(&hash).join(format!("{OUTLINE}.json"))).unwrap_or_default();
-            serde_json::from_slice(&bytes).ok().or_else(|| Some(outline_of(&self.read(&hash).ok()?)))
-        })
+        self.recovery_hashes(log_dirs)
+            .filter_map(|hash| self.side_file(&hash, OUTLINE).or_else(|| Some(outline_of(&self.read(&hash).ok()?))))
     }
 
     /// Stores the change times of the segments that a plan has scanned. `listed` has the listings from before the scan.
@@ -382,14 +358,11 @@ impl PlanStore {
     }
 
     fn changed_segment(&self, hash: &str) -> Option<PathBuf> {
-        let folder = self.plans.join(hash);
-        let bytes = std::fs::read(folder.join(format!("{SCANNED}.json"))).ok()?;
-        let times: ChangeTimes = serde_json::from_slice(&bytes).ok()?;
-        if times.contents != change_time(&folder.join(CONTENTS)) {
+        let times: ChangeTimes = self.side_file(hash, SCANNED)?;
+        if times.contents != change_time(&self.plans.join(hash).join(CONTENTS)) {
             return None;
         }
-        let mut segments = times.segments.into_iter();
-        segments.find_map(|(path, then)| (change_time(&path) != Some(then)).then_some(path))
+        times.segments.into_iter().find_map(|(path, then)| (change_time(&path) != Some(then)).then_some(path))
     }
 }
 
@@ -415,8 +388,7 @@ fn read_plan(path: &Path) -> Result<RecoveryPlan, EngineError> {
 /// Returns every content that the plan's steps write.
 fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut StepContent> {
     plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions).flat_map(|partition| {
-        let steps = partition.steps.iter_mut();
-        let written = steps.filter_map(|step| match &mut step.action {
+        let written = partition.steps.iter_mut().filter_map(|step| match &mut step.action {
             StepAction::Write { content, .. } => Some(content),
             _ => None,
         });
@@ -439,16 +411,32 @@ pub(in crate::engine) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), D
     file.write_all(bytes).and_then(|()| file.sync_all()).map_err(DiskError::of(DiskAction::Write, path))
 }
 
+/// Gives `path` all of `bytes` at once, by way of the synced file `temp`.
+pub(in crate::engine) fn replace_synced(path: &Path, temp: &Path, bytes: &[u8]) -> Result<(), DiskError> {
+    write_synced(temp, bytes)?;
+    files::rename(temp, path).map_err(DiskError::of(DiskAction::Rename, temp))
+}
+
+pub(in crate::engine) fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, DiskError> {
+    if_exists(std::fs::read(path).map_err(DiskError::of(DiskAction::Read, path)))
+}
+
+/// Returns the names in a directory, sorted. A missing directory counts as empty.
+pub(in crate::engine) fn file_names(dir: &Path) -> Result<Vec<String>, DiskError> {
+    let entries = if_exists(std::fs::read_dir(dir).map_err(DiskError::of(DiskAction::List, dir)))?;
+    let entries = entries.into_iter().flatten().flatten();
+    let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    names.sort();
+    Ok(names)
+}
+
 /// Syncs a directory, which makes its entries durable.
 pub(in crate::engine) fn sync_dir(dir: &Path) -> Result<(), DiskError> {
     File::open(dir).and_then(|file| file.sync_all()).map_err(DiskError::of(DiskAction::Sync, dir))
 }
 
 pub(super) fn remove_if_there(path: &Path) -> Result<(), DiskError> {
-    match files::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(DiskError::new(DiskAction::Remove, path, error)),
-        _ => Ok(()),
-    }
+    if_exists(files::remove_file(path).map_err(DiskError::of(DiskAction::Remove, path))).map(drop)
 }
 
 /// The partitions that a plan covers in one log dir.
@@ -520,8 +508,9 @@ fn contradicts(record: &DamageRecord, log: &PartitionPlan) -> bool {
 /// Returns the partitions that a plan recovers in Kafka's place, each with its log dir.
 fn recovered(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan)> {
     let recovers = matches!(plan.act, PlanKind::Recover | PlanKind::Truncate) && plan.undoes.is_none();
-    let dirs = plan.log_dirs.iter().filter(move |_| recovers);
-    dirs.flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)))
+    let dirs = if recovers { plan.log_dirs.as_slice() } else { &[] };
+    dirs.iter()
+        .flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)))
         .filter(|(_, log)| log.verdict.reaches_end())
 }
 

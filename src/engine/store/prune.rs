@@ -8,7 +8,7 @@ use std::fs::{File, TryLockError};
 use std::path::Path;
 
 use super::plan_store::{STAGING, is_plan_hash};
-use crate::disk::{DiskAction, DiskError, ListedEntry, RealStorage, Storage as _, files};
+use crate::disk::{DiskAction, DiskError, ListedEntry, RealStorage, Storage as _, files, if_exists};
 use crate::engine::backup::journal::{JournalContents, journal_path};
 use crate::engine::{JobOutcome, JobState, JobSummary, jobs_dir, list_jobs};
 use crate::terms::Order;
@@ -135,10 +135,7 @@ fn remove_folder(dir: &Path) -> Result<(), DiskError> {
 }
 
 fn remove_file(path: &Path) -> Result<(), DiskError> {
-    match RealStorage.remove(path) {
-        Err(error) if error.is_not_found() => Ok(()),
-        removed => removed,
-    }
+    if_exists(RealStorage.remove(path)).map(drop)
 }
 
 fn is_missing(path: &Path) -> bool {

@@ -26,7 +26,6 @@ struct SavedLimit {
     limit: PendingLimit,
 }
 
-/// The unfinished routes in one state dir.
 #[derive(Debug, Clone)]
 pub(crate) struct RouteStore {
     dir: PathBuf,

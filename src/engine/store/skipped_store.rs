@@ -42,7 +42,6 @@ impl SkippedSegment {
     }
 }
 
-/// The records of one state dir.
 #[derive(Debug)]
 pub(crate) struct SkippedStore {
     state_dir: PathBuf,

@@ -14,7 +14,6 @@ use crate::log::Finding;
 use crate::plan::{FileStamp, sha256};
 use crate::terms::Order;
 
-/// The result of verifying one partition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct VerifiedLog {
     pub log_dir: PathBuf,
@@ -33,7 +32,7 @@ pub struct VerifiedLog {
 pub struct VerifyStore {
     path: PathBuf,
     known: HashMap<(PathBuf, String), VerifiedLog>,
-    file: Option<File>,
+    file: File,
 }
 
 impl VerifyStore {
@@ -59,7 +58,7 @@ impl VerifyStore {
         }
         let file = if resume { files::append(&path) } else { files::create(&path, files::PRIVATE) };
         let file = file.map_err(DiskError::of(DiskAction::Create, &path))?;
-        Ok(Self { path, known, file: Some(file) })
+        Ok(Self { path, known, file })
     }
 
     /// Returns a partition's stored result if its files still have the same `stamp`.
@@ -68,15 +67,10 @@ impl VerifyStore {
         (log.stamp == stamp).then_some(log)
     }
 
-    /// Appends a partition's result.
     pub fn add(&mut self, log: &VerifiedLog) -> Result<(), EngineError> {
-        let Some(file) = &mut self.file else {
-            return Ok(());
-        };
         // The leading newline terminates a partial line of a killed run.
         let line = serde_json::to_string(log).unwrap_or_default();
-        file.write_all(format!("\n{line}\n").as_bytes()).map_err(DiskError::of(DiskAction::Write, &self.path))?;
-        Ok(())
+        Ok(self.file.write_all(format!("\n{line}\n").as_bytes()).map_err(DiskError::of(DiskAction::Write, &self.path))?)
     }
 }
 

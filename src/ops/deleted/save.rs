@@ -27,7 +27,6 @@ use crate::terms::rights;
 /// A save leaves 5% of its volume free, or this many bytes if that is less. The broker may need the volume too.
 const MAX_RESERVE: u64 = 1 << 30;
 
-/// The result of a save.
 #[derive(Debug)]
 pub(crate) struct SavedSegments {
     pub(crate) id: String,
@@ -38,10 +37,6 @@ pub(crate) struct SavedSegments {
 }
 
 /// Saves the deleted segments of `topic`, or of all topics. `on_copy` gets the bytes to copy, once every file is open.
-///
-/// # Errors
-///
-/// Changes are forbidden, there is no such segment, or the quarantine cannot take them.
 pub(crate) fn save(
     context: &Context,
     topic: Option<&str>,

@@ -97,7 +97,6 @@ impl DiskReading {
     }
 }
 
-/// The sources of an account.
 pub(crate) struct Books<'a> {
     pub(crate) context: &'a Context,
     pub(crate) host: &'a Host,
@@ -171,7 +170,7 @@ impl Books<'_> {
             account.unchecked.insert(Unchecked::Retention);
             return (account, Vec::new());
         }
-        let Truncations { entries, is_complete, .. } = truncations(self.host, plan, &replicated);
+        let Truncations { entries, is_complete } = truncations(self.host, plan, &replicated);
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);
@@ -411,8 +410,7 @@ pub(crate) fn consumer_commits(
     };
     let mut commits = host.commit_reader(context, host.broker_state.is_down().then_some(reach))();
     for (partition, groups) in asked.committed {
-        let known = commits.committed.entry(partition).or_default();
-        known.extend(groups);
+        commits.committed.entry(partition).or_default().extend(groups);
     }
     // Another broker can have newer commits than this host's replicas, or all of them.
     if host.is_only_broker() && commits.gaps().is_none() {
@@ -431,8 +429,7 @@ fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
             matches!(name, DirName::Normal(_)) && !name.is_cluster_metadata()
         });
         for log in logs {
-            let mut segments = log.segments.iter();
-            if segments.any(|segment| segment.bytes > 0 && segment.valid_bytes.is_none()) {
+            if log.segments.iter().any(|segment| segment.bytes > 0 && segment.valid_bytes.is_none()) {
                 limits.insert(Unchecked::FlushedBatches);
             }
             if log.high_watermark.is_none() && !dir.was_closed_by_kafka(plan.kafka_version) {
@@ -493,8 +490,7 @@ fn missing_files(host: &Host, facts: &StartupFacts, holders: &dyn Fn(&TopicParti
             accepted: accepted.covers(AcceptedKind::Segment, name, base),
             ..missing(name, partition, (Some(base), Some(end)))
         }));
-        let gaps = log.gaps.gaps.iter();
-        entries.extend(gaps.map(|gap| missing(name, partition, (Some(gap.from), Some(gap.to)))));
+        entries.extend(log.gaps.gaps.iter().map(|gap| missing(name, partition, (Some(gap.from), Some(gap.to)))));
     }
     // An emptied segment is also a gap.
     entries.dedup_by(|a, b| (&a.partition, a.first_offset) == (&b.partition, b.first_offset));
@@ -544,9 +540,7 @@ fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: &[&TopicPar
             && let Some(log) = after_startup(local, plan_of(partition))
         {
             unanswered -= 1;
-            if let Some(entry) = entry_of(partition, &compared.forecast(log), plan_of(partition)) {
-                found.entries.push(entry);
-            }
+            found.entries.extend(entry_of(partition, &compared.forecast(log), plan_of(partition)));
         }
     }
     found.is_complete = unanswered == 0;

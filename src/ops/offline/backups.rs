@@ -22,11 +22,7 @@ use crate::terms::{CommandLine, Order as _};
 
 impl Context {
     /// Returns the absolute path of the quarantine: the configured one, or else `quarantine` in the state dir. Returns
-    /// `None` if no backup is kept.
-    ///
-    /// # Errors
-    ///
-    /// The quarantine is inside one of `log_dirs`, where it would keep Kafka from starting.
+    /// `None` if no backup is kept. It must not be inside one of `log_dirs`, where it would keep Kafka from starting.
     pub(crate) fn quarantine(&self, log_dirs: &[PathBuf]) -> Result<Option<PathBuf>, OpError> {
         let in_state_dir = || {
             let state_dir = self.settings.state_dir.clone()?;

@@ -41,9 +41,9 @@ impl Request {
     /// Returns the command that makes the same plan again, without `--apply`.
     pub(crate) fn command_line(&self, context: &Context) -> CommandLine {
         let line = self.with_choices().with(&planning_options(context));
-        let is_said = matches!(self, Self::Cleanup(cleanup) if cleanup.copies == BackupChoice::None);
+        let refuses_backup = matches!(self, Self::Cleanup(cleanup) if cleanup.copies == BackupChoice::None);
         let quarantine = flag(context.settings.quarantine.as_ref());
-        let place = if self.takes_quarantine() && !is_said { quarantine.map(quarantine_word) } else { None };
+        let place = if self.takes_quarantine() && !refuses_backup { quarantine.map(quarantine_argument) } else { None };
         place.into_iter().fold(line, CommandLine::quarantine)
     }
 
@@ -135,7 +135,7 @@ impl RecoverRequest {
 /// Returns the command that continues a stopped verification of `partitions`.
 pub(crate) fn resume_verification(context: &Context, partitions: &[TopicPartition]) -> CommandLine {
     let line = verifying(CommandLine::verify(), partitions);
-    let place = flag(context.settings.quarantine.as_ref()).map(quarantine_word);
+    let place = flag(context.settings.quarantine.as_ref()).map(quarantine_argument);
     line.each(place, Builder::<Verify>::quarantine).resume().with(&planning_options(context))
 }
 
@@ -177,7 +177,7 @@ fn metadata_command(action: MetadataAction, sources: &MetadataInputs) -> Command
         .build()
 }
 
-fn quarantine_word(place: &QuarantineSetting) -> String {
+fn quarantine_argument(place: &QuarantineSetting) -> String {
     match place {
         QuarantineSetting::Dir(dir) => dir.display().to_string(),
         QuarantineSetting::None => "none".to_owned(),
@@ -254,13 +254,8 @@ pub(crate) fn move_back_command(context: &Context, plan: &RecoveryPlan) -> Optio
     }
     plan.log_dirs.iter().find_map(|dir| {
         let log = dir.partitions.iter().find(|log| matches!(log.verdict, Verdict::Move(_)))?;
-        Some(
-            CommandLine::move_replica()
-                .partition(&log.dir_name)
-                .to(&dir.path)
-                .with(&location_options(context))
-                .to_string(),
-        )
+        let command = CommandLine::move_replica().partition(&log.dir_name).to(&dir.path);
+        Some(command.with(&location_options(context)).to_string())
     })
 }
 
@@ -287,7 +282,6 @@ pub(crate) fn killed_job_advice(context: &Context, state_dir: &Path, spec: &JobS
     format!("{killed} Resume it with `{resume}`, or undo it with `{undo}`.")
 }
 
-/// Returns paths as a comma-separated list.
 pub(super) fn join(dirs: &[PathBuf]) -> String {
     let names: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
     names.join(",")

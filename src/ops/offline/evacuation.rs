@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 
 use super::prepare::OfflinePlanner;
 use super::salvage::check_salvaged;
-use super::spec::{PlanOptions, plan_spec};
+use super::spec::{cannot, first_failure, salvage_only_spec};
 use crate::disk::{RealStorage, Storage as _, Volume, watch_log_dirs};
-use crate::engine::{Decisions, DraftPlan, EvacuationSpec, plan_evacuation, stamps_of};
+use crate::engine::{DraftPlan, EvacuationSpec, plan_evacuation, stamps_of};
 use crate::format::file_name::{DirName, LOCK, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
 use crate::host::Host;
@@ -22,7 +22,7 @@ use crate::ops::volumes::usage::cordoned;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::evacuation::{evacuation_command, unsalvaged};
 use crate::plan::preflight::METADATA_LOG_DIR;
-use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
+use crate::plan::RecoveryPlan;
 use crate::present::offline::has_work;
 use crate::present::offline::request::EvacuationRequest;
 use crate::settings::{SettingSource, Sourced};
@@ -127,14 +127,7 @@ impl EvacuationRequest {
         dirs: &Dirs,
         damaged: &BTreeSet<TopicPartition>,
     ) -> Result<DraftPlan, OpError> {
-        let options = PlanOptions {
-            hand_over: HandOver::None,
-            selection: Some(damaged.clone()),
-            decisions: Decisions { others: OnLoss::Salvage, ..Decisions::default() },
-            ..PlanOptions::default()
-        };
-        let mut spec = plan_spec(planner.context, planner.host, options)?;
-        spec.salvage.is_standalone = true;
+        let mut spec = salvage_only_spec(planner.context, planner.host, damaged.clone())?;
         spec.salvage.from = self.from.as_deref().map(real_path);
         spec.salvage.no_other_copy = self.no_other_copy;
         let mut made = planner.scan(spec)?;
@@ -163,19 +156,13 @@ impl Dirs {
         for target in &self.targets {
             self.check_target(target, identity.as_ref(), host)?;
         }
-        let known = host.spec(context);
-        let broker = &host.candidate.broker;
         let spec = EvacuationSpec {
             source: self.source.clone(),
             targets: self.targets.clone(),
             others: self.others.iter().filter(|dir| host.log_dirs.contains(dir)).cloned().collect(),
             identity,
-            is_dynamic_controller: is_dynamic_controller(broker),
-            kafka_version: known.kafka_version,
-            version_source: known.version_source,
-            is_version_guessed: known.is_version_guessed,
-            now: known.now,
-            replicas: known.replicas,
+            is_dynamic_controller: is_dynamic_controller(&host.candidate.broker),
+            broker: host.spec(context),
         };
         let mut draft = plan_evacuation(&RealStorage, &spec)?;
         let after = self.afterwards(|dir| draft.used.contains(dir));
@@ -189,8 +176,10 @@ impl Dirs {
             dir.findings
                 .push(note.next(format!("After the start, run {} and follow its next step.", CommandLine::replicas())));
         }
-        check_useful(&draft.made.plan)?;
-        Ok(draft.made)
+        match first_failure(&draft.made.plan) {
+            Some((name, cause)) if !has_work(&draft.made.plan) => Err(cannot("copy", name, cause)),
+            _ => Ok(draft.made),
+        }
     }
 
     /// Returns `log.dirs` after the evacuation. It gains the new targets that are `used`.
@@ -285,20 +274,6 @@ fn is_ours(meta: &MetaProperties, host: &Host) -> bool {
 fn absolute(dir: &Path) -> PathBuf {
     let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     dir.components().collect()
-}
-
-/// Refuses a plan that copies nothing although partitions have no copy.
-fn check_useful(plan: &RecoveryPlan) -> Result<(), OpError> {
-    if has_work(plan) {
-        return Ok(());
-    }
-    let failure = plan.partitions().find_map(|log| match &log.verdict {
-        Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some((&log.dir_name, cause)),
-        _ => None,
-    });
-    failure.map_or(Ok(()), |(name, cause)| {
-        Err(OpError::refused(format!("cannot copy {name}: {cause}")).hint("Nothing was changed."))
-    })
 }
 
 /// Returns the partitions of a log dir whose copies lack bytes. The metadata log has repairs of its own.

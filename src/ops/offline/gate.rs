@@ -71,9 +71,8 @@ pub(crate) fn pass(
     yes_to_all: bool,
 ) -> Result<Token, GateRefusal> {
     if host.assumes_stop {
-        return Err(OpError::refused("the broker is not known to be stopped")
-            .code(ErrorCode::BrokerStateUnknown)
-            .into());
+        let error = OpError::refused("the broker is not known to be stopped");
+        return Err(error.code(ErrorCode::BrokerStateUnknown).into());
     }
     // The checks below must see the disk as it is.
     let host = &host.refreshed();
@@ -158,10 +157,7 @@ fn audited(context: &Context, what: &str, error: OpError) -> OpError {
     };
     match audit_refusal(&dir.value, (&context.who(), clock::now()), what, &error.message) {
         Ok(()) => error,
-        Err(failure) => {
-            let failure = failure.sentence();
-            error.hint(format!("This refusal is missing from the audit log: {failure}"))
-        }
+        Err(failure) => error.hint(format!("This refusal is missing from the audit log: {}", failure.sentence())),
     }
 }
 
@@ -323,8 +319,7 @@ fn check_copies(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
         let end = end.max(log.high_watermark.unwrap_or_default());
         cluster?.proof(partition).filter(|proof| proof.covers(end))
     };
-    let mut dropped = plan.partitions().filter(|log| deletes(log));
-    let Some(log) = dropped.find(|log| proof_of(log).is_none()) else {
+    let Some(log) = plan.partitions().find(|log| deletes(log) && proof_of(log).is_none()) else {
         return Ok(());
     };
     let name = &log.dir_name;

@@ -10,10 +10,10 @@ use super::accept::plan_acceptance;
 use super::account::DiskReading;
 use super::backups::draft_undo;
 use super::gate::{check_dirs_offline, check_stopped, check_version_before_planning};
-use super::relocation::{check_movable, destination, plan_balance, plan_move};
-use super::salvage::{check_salvageable, check_salvaged, donor_dir, donor_folder};
+use super::relocation::{destination, plan_balance, plan_move};
+use super::salvage::{check_salvaged, donor_dir, donor_folder};
 use super::spec::{
-    PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes, plan_spec,
+    PlanOptions, check_decisions, check_not_refused, plan_preflight_fixes, plan_spec, salvage_only_spec,
     truncation_hand_over,
 };
 use super::store::{PreparedPlan, dir_of_another_broker, store_plan, writable_state_dir};
@@ -22,6 +22,7 @@ use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
     TruncationSpec, start_plan_from,
 };
+use crate::format::file_name::DirName;
 use crate::host::{Host, HostAccess, SearchResult, only_candidate};
 use crate::ops::cleanup::{CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, spares_broker};
 use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
@@ -39,7 +40,6 @@ use crate::present::offline::repair_options::{OPTIONS, PartitionRepairs, compare
 use crate::present::offline::request::{MetadataAction, RecoverRequest, Request, Rest};
 use crate::terms::{CommandLine, TopicPartition};
 
-/// Why a plan is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PlanPurpose {
     /// The operator reviews the plan, and may apply it later.
@@ -78,7 +78,6 @@ pub(crate) trait Observer {
     }
 }
 
-/// An observer that shows nothing.
 pub(crate) struct Unobserved;
 
 impl Observer for Unobserved {}
@@ -91,6 +90,11 @@ pub(crate) struct Prepared {
 
 /// Refuses a request that is wrong on any broker.
 pub(crate) fn check_request(context: &Context, request: &Request, purpose: PlanPurpose) -> Result<(), OpError> {
+    let is_metadata_log = |partition: &TopicPartition| DirName::parse(&partition.to_string()).is_cluster_metadata();
+    let never = |verb: &str| {
+        OpError::refused(format!("krescue never {verb} the metadata log"))
+            .hint(format!("`{}` names the repair for it.", CommandLine::metadata_check()))
+    };
     match request {
         Request::Recover(recovery)
             if recovery.hand_over == Some(HandOver::Clean) && !recovery.partitions.is_empty() =>
@@ -98,9 +102,12 @@ pub(crate) fn check_request(context: &Context, request: &Request, purpose: PlanP
             Err(OpError::usage("--hand-over clean cannot be combined with --partition")
                 .hint("A clean shutdown marker covers a whole log dir. Leave out one of the two options."))
         }
-        Request::Truncate { partition, .. } => check_truncatable(partition),
-        Request::Salvage(partition, _) => check_salvageable(partition),
-        Request::Move { partition, .. } => check_movable(partition),
+        Request::Truncate { partition, .. } if is_metadata_log(partition) => Err(never("truncates")),
+        Request::Salvage(partition, _) if is_metadata_log(partition) => Err(never("salvages")),
+        Request::Move { partition, .. } if is_metadata_log(partition) => {
+            Err(OpError::refused("the metadata log cannot be moved")
+                .hint("The broker setting metadata.log.dir decides its location."))
+        }
         Request::Cleanup(_) if purpose != PlanPurpose::Review => check_real_clock(context),
         _ => Ok(()),
     }
@@ -145,7 +152,6 @@ pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: Pla
     }
 }
 
-/// Makes the plans of one broker.
 pub(crate) struct OfflinePlanner<'a> {
     pub(crate) context: &'a Context,
     pub(crate) host: &'a Host,
@@ -155,7 +161,6 @@ pub(crate) struct OfflinePlanner<'a> {
     pub(crate) observer: &'a mut dyn Observer,
 }
 
-/// A plan that is not stored yet.
 pub(crate) struct UnstoredPlan {
     pub(crate) made: DraftPlan,
     /// Whether the plan must not be stored, because it could be applied later in a state that it was not made for.
@@ -273,22 +278,13 @@ impl OfflinePlanner<'_> {
         };
         let mut spec = plan_spec(self.context, self.host, options)?;
         spec.salvage.acknowledged = AcknowledgedCut::SalvageOrAsk;
-        let from = recovery.from.as_deref();
-        spec.salvage.from = from.map(|donor| donor_folder(donor, self.host)).transpose()?;
+        spec.salvage.from = recovery.from.as_deref().map(|donor| donor_folder(donor, self.host)).transpose()?;
         self.scan(spec)
     }
 
     fn salvage(&mut self, partition: &TopicPartition, choices: &SalvageChoices) -> Result<DraftPlan, OpError> {
-        let from = choices.from.as_deref();
-        let from = from.map(|donor| donor_dir(donor, partition, self.host));
-        let options = PlanOptions {
-            hand_over: HandOver::None,
-            selection: Some([partition.clone()].into()),
-            decisions: Decisions { others: OnLoss::Salvage, ..Decisions::default() },
-            ..PlanOptions::default()
-        };
-        let mut spec = plan_spec(self.context, self.host, options)?;
-        spec.salvage.is_standalone = true;
+        let from = choices.from.as_deref().map(|donor| donor_dir(donor, partition, self.host));
+        let mut spec = salvage_only_spec(self.context, self.host, [partition.clone()].into())?;
         spec.salvage.from = from.transpose()?;
         spec.salvage.no_other_copy = choices.no_other_copy;
         spec.salvage.accepts_large_correction = choices.accepts_large_correction;
@@ -339,14 +335,11 @@ impl OfflinePlanner<'_> {
     /// Reads the batches that `spec` asks for.
     pub(crate) fn scan(&mut self, mut spec: PlanSpec) -> Result<DraftPlan, OpError> {
         spec.state_dir = writable_state_dir(self.context);
-        if self.purpose == PlanPurpose::Trial {
+        let usage = if self.purpose == PlanPurpose::Trial { PlanUse::Trial } else { PlanUse::Apply };
+        if usage == PlanUse::Trial {
             spec.state_dir = None;
             spec.records_damage = false;
         }
-        let usage = match self.purpose {
-            PlanPurpose::Trial => PlanUse::Trial,
-            PlanPurpose::Review | PlanPurpose::Apply => PlanUse::Apply,
-        };
         let mut sources = self.host.plan_sources(usage);
         sources.earlier = self.earlier.take();
         sources.foreign_dirs = spec.log_dirs.iter().filter(|dir| self.host.is_foreign_dir(dir)).cloned().collect();

@@ -21,14 +21,6 @@ use crate::terms::{CommandLine, TopicPartition};
 /// The number of partitions that are named one by one if they cannot be moved.
 const MAX_NAMED: usize = 8;
 
-pub(crate) fn check_movable(partition: &TopicPartition) -> Result<(), OpError> {
-    if DirName::parse(&partition.to_string()).is_cluster_metadata() {
-        return Err(OpError::refused("the metadata log cannot be moved")
-            .hint("The broker setting metadata.log.dir decides its location."));
-    }
-    Ok(())
-}
-
 /// Returns the log dir that `named` refers to, spelled as in the broker's configuration.
 pub(crate) fn destination(host: &Host, named: &str) -> Result<PathBuf, OpError> {
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
@@ -96,15 +88,12 @@ pub(crate) fn plan_balance(
     // Each round but the last removes a partition from `movable`, so the loop ends.
     let (balance, plan) = loop {
         let balance = Balance::plan(&loads, tolerance);
-        let specs = balance.moves.iter();
-        let specs = specs.map(|planned| RelocationSpec {
-            partition: planned.partition.clone(),
-            to: planned.to.clone(),
-            ..common
-                .get_or_insert_with(|| relocation_spec(context, host, &planned.partition, planned.to.clone()))
-                .clone()
-        });
-        let specs: Vec<_> = specs.collect();
+        let mut specs = Vec::new();
+        for planned in &balance.moves {
+            let to = || planned.to.clone();
+            let common = common.get_or_insert_with(|| relocation_spec(context, host, &planned.partition, to()));
+            specs.push(RelocationSpec { partition: planned.partition.clone(), to: to(), ..common.clone() });
+        }
         let Some((first, others)) = specs.split_first() else {
             break (balance, None);
         };
@@ -125,8 +114,7 @@ pub(crate) fn plan_balance(
     let named = refused.iter().take(MAX_NAMED);
     left_out.extend(named.map(|(name, cause)| format!("{name} stays. {}", sentence(cause))));
     if refused.len() > MAX_NAMED {
-        let more = (refused.len() - MAX_NAMED) as u64;
-        let more = plural(more, "more partition", "more partitions");
+        let more = plural((refused.len() - MAX_NAMED) as u64, "more partition", "more partitions");
         left_out.push(format!("{more} cannot be moved."));
     }
     Ok((BalanceReport { balance, left_out, lacks_dir }, plan))
@@ -154,8 +142,7 @@ fn loads(host: &Host, report: &VolumeReport) -> (Vec<DirLoad>, Vec<String>) {
             left_out.push(format!("{} is left out: it is {state}.", row.facts.dir.display()));
             continue;
         };
-        let logs = row.facts.usage.logs.iter();
-        for log in logs.filter(|log| is_partition_data(log.kind) && !log.elsewhere) {
+        for log in row.facts.usage.logs.iter().filter(|log| is_partition_data(log.kind) && !log.elsewhere) {
             let DirName::Normal(partition) = DirName::parse(&log.name) else {
                 continue;
             };

@@ -16,7 +16,7 @@ use crate::log::{Finding, FindingCode};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{PartitionPlan, RecoveryPlan};
-use crate::terms::{CommandLine, Offset, Order, TopicPartition, Uuid, shell};
+use crate::terms::{Offset, Order, TopicPartition, Uuid, shell};
 
 /// Returns the options that every salvage has: the assigned replicas, and those of `--bootstrap` as donors.
 pub(super) fn salvage_spec(context: &Context, host: &Host) -> SalvageSpec {
@@ -96,15 +96,6 @@ impl Donor for LiveDonor {
     }
 }
 
-/// Refuses the KRaft metadata log, whose replicas are compared by other rules.
-pub(crate) fn check_salvageable(partition: &TopicPartition) -> Result<(), OpError> {
-    if DirName::parse(&partition.to_string()).is_cluster_metadata() {
-        return Err(OpError::refused("krescue never salvages the metadata log")
-            .hint(format!("`{}` names the repair for it.", CommandLine::metadata_check())));
-    }
-    Ok(())
-}
-
 /// Returns the partition dir that `--from` names. It may also name the log dir around it.
 pub(crate) fn donor_dir(from: &Path, partition: &TopicPartition, host: &Host) -> Result<PathBuf, OpError> {
     let name = partition.to_string();
@@ -132,9 +123,8 @@ fn checked_donor(dir: &Path, host: &Host) -> Result<PathBuf, String> {
     }
     let name = real.file_name().unwrap_or_default();
     let is_replica = matches!(DirName::parse(&name.to_string_lossy()), DirName::Normal(_));
-    let is_it = |path: &Path| path.canonicalize().is_ok_and(|resolved| resolved == real);
-    let mut own = host.log_dirs.iter();
-    if own.any(|log_dir| is_it(log_dir) || is_replica && is_it(&log_dir.join(name))) {
+    let is_donor = |path: &Path| path.canonicalize().is_ok_and(|resolved| resolved == real);
+    if host.log_dirs.iter().any(|log_dir| is_donor(log_dir) || is_replica && is_donor(&log_dir.join(name))) {
         return Err("this is the damaged replica itself".to_owned());
     }
     files::real_dir(dir).map_err(|error| error.to_string())

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::salvage::{check_salvaged, salvage_spec};
 use crate::engine::{Decisions, DraftPlan, PlanSpec, Reading, TruncationSpec};
-use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName};
+use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::host::Host;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{FixInputs, Problem, StartupFacts, plan_fixes};
@@ -38,6 +38,19 @@ pub(crate) fn plan_spec(context: &Context, host: &Host, options: PlanOptions) ->
     spec.distrusts_marker = options.distrusts_marker;
     spec.truncation = options.truncation;
     spec.salvage = salvage_spec(context, host);
+    Ok(spec)
+}
+
+/// Returns the spec of a plan that salvages `partitions` and recovers nothing.
+pub(super) fn salvage_only_spec(
+    context: &Context,
+    host: &Host,
+    partitions: BTreeSet<TopicPartition>,
+) -> Result<PlanSpec, OpError> {
+    let mut spec = plan_spec(context, host, PlanOptions { hand_over: HandOver::None, ..PlanOptions::default() })?;
+    spec.selection = Some(partitions);
+    spec.decisions.others = OnLoss::Salvage;
+    spec.salvage.is_standalone = true;
     Ok(spec)
 }
 
@@ -77,14 +90,6 @@ pub(crate) fn truncation_hand_over(
     }
 }
 
-pub(crate) fn check_truncatable(partition: &TopicPartition) -> Result<(), OpError> {
-    if DirName::parse(&partition.to_string()).is_cluster_metadata() {
-        return Err(OpError::refused("krescue never truncates the metadata log")
-            .hint(format!("`{}` names the repair for it.", CommandLine::metadata_check())));
-    }
-    Ok(())
-}
-
 /// Refuses a decision for a partition that needs none, so that a mistyped name is not silently ignored.
 pub(crate) fn check_decisions(decisions: &[(TopicPartition, OnLoss)], plan: &RecoveryPlan) -> Result<(), OpError> {
     for (partition, choice) in decisions {
@@ -112,11 +117,17 @@ _ => "Run the command without --decide to list the partitions that need one.",
 
 /// Fails if a plan for one partition had to leave it unchanged. `verb` names the action, such as "truncate".
 pub(crate) fn check_not_refused(plan: &RecoveryPlan, verb: &str, partition: &TopicPartition) -> Result<(), OpError> {
-    let cause = plan.partitions().find_map(|log| match &log.verdict {
-        Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some(cause),
+    first_failure(plan).map_or(Ok(()), |(_, cause)| Err(cannot(verb, partition, cause)))
+}
+
+/// Returns the name of the first partition that is refused or unreadable, and the cause.
+pub(super) fn first_failure(plan: &RecoveryPlan) -> Option<(&str, &str)> {
+    plan.partitions().find_map(|log| match &log.verdict {
+        Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some((log.dir_name.as_str(), cause.as_str())),
         _ => None,
-    });
-    cause.map_or(Ok(()), |cause| {
-        Err(OpError::refused(format!("cannot {verb} {partition}: {cause}")).hint("Nothing was changed."))
     })
+}
+
+pub(super) fn cannot(verb: &str, partition: impl std::fmt::Display, cause: &str) -> OpError {
+    OpError::refused(format!("cannot {verb} {partition}: {cause}")).hint("Nothing was changed.")
 }

@@ -237,8 +237,7 @@ fn wrong_plan(context: &Context, stored: &StoredPlan, command: CommandLine) -> O
 fn check_decided(stored: &StoredPlan, decisions: &[(TopicPartition, OnLoss)], like_kafka: bool) -> Result<(), OpError> {
     for (partition, choice) in decisions {
         if !named(&stored.plan, partition).any(|log| was_planned_with(log, *choice)) {
-            let option =
-                format!("--decide {partition}={}", option_name(*choice), partition = shell::quote_display(&partition));
+            let option = format!("--decide {}={}", shell::quote_display(&partition), option_name(*choice));
             return Err(contradicts(&option, stored, "was not made with that decision"));
         }
     }
@@ -290,14 +289,11 @@ pub(crate) fn check_best(
 
 fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), OpError> {
     let planned = stored.plan.hand_over;
-    match given.filter(|given| *given != planned) {
-        Some(given) => Err(contradicts(
-            &format!("--hand-over {}", hand_over_value(given)),
-            stored,
-            &format!("was made with --hand-over {}", hand_over_value(planned)),
-        )),
-        None => Ok(()),
-    }
+    let Some(given) = given.filter(|given| *given != planned) else {
+        return Ok(());
+    };
+    let how = format!("was made with --hand-over {}", hand_over_value(planned));
+    Err(contradicts(&format!("--hand-over {}", hand_over_value(given)), stored, &how))
 }
 
 fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpError> {

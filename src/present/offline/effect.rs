@@ -34,12 +34,6 @@ pub(crate) fn headline(plan: &RecoveryPlan, hash: &str) -> String {
     format!("Plan {} will {} {}.", short_hash(hash), effect.verb, effect.object)
 }
 
-/// Returns what a plan does, as a command.
-fn intent(plan: &RecoveryPlan) -> String {
-    let effect = MainEffect::of(plan);
-    sentence(&format!("{} {}", effect.verb, effect.object))
-}
-
 /// Returns what a cleanup has freed, without a final period.
 pub(crate) fn freed_text(planned: u64, measured: Option<u64>) -> String {
     /// The file system's own bookkeeping explains a difference of this many bytes.
@@ -100,18 +94,15 @@ impl MainEffect {
             PlanKind::Salvage => effect("salvage", "Salvaged", partitions),
             PlanKind::Truncate => effect("truncate", "Truncated", partitions + &target),
             PlanKind::Move if let Some(evacuation) = plan.evacuation() => {
-                effect("copy", "Copied", evacuation_object(evacuation))
+                let count = plural(evacuation.copies().count() as u64, "partition", "partitions");
+                effect("copy", "Copied", format!("{count} off {}", evacuation.source.path.display()))
             }
             PlanKind::Move if plan.is_balance() => effect("move", "Moved", partitions),
             PlanKind::Move => effect("move", "Moved", partitions + &target),
             PlanKind::CleanUp => effect("free", "Freed", bytes(PlanSummary::of(plan).freed_bytes)),
-            PlanKind::Metadata(method) => {
-                let (verb, past, object) = metadata_effect(plan, method);
-                effect(verb, past, object)
-            }
+            PlanKind::Metadata(method) => metadata_effect(plan, method),
             PlanKind::Mend if plan.accepts_losses() => {
-                let object = "the loss that has already happened".to_owned();
-                effect("accept", "Accepted", object)
+                effect("accept", "Accepted", "the loss that has already happened".to_owned())
             }
             PlanKind::Mend => {
                 let entries: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
@@ -239,7 +230,8 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
 }
 
 fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
-    let mut lines = vec![line("Repairs", Tone::Plain, intent(plan))];
+    let effect = MainEffect::of(plan);
+    let mut lines = vec![line("Repairs", Tone::Plain, sentence(&format!("{} {}", effect.verb, effect.object)))];
     if let count @ 1.. = restored_strays(plan) {
         let strays = plural(count, "stray partition", "stray partitions");
         lines.push(line("Restores", Tone::Good, with_period(&strays)));
@@ -355,13 +347,11 @@ fn moves(plan: &RecoveryPlan) -> String {
 fn fixes(plan: &RecoveryPlan) -> String {
     let of_dirs = plan.log_dirs.iter().flat_map(|dir| {
         let label = dir_label(plan, &dir.path);
-        let fixes = dir.mends.iter();
-        fixes.map(move |fix| format!("{label}: {} ({}).", recovery::repair(fix), fix.reason()))
+        dir.mends.iter().map(move |fix| format!("{label}: {} ({}).", recovery::repair(fix), fix.reason()))
     });
     let of_partitions = plan.partitions().filter(|log| is_changed(log)).flat_map(|log| {
         let name = &log.dir_name;
-        let steps = log.steps.iter();
-        steps.map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
+        log.steps.iter().map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
     });
     first_few(&of_dirs.chain(of_partitions).collect::<Vec<_>>(), MAX_NAMES)
 }
@@ -384,8 +374,7 @@ pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
         _ => None,
     };
     let tone = blocker.as_ref().map_or(Tone::Warn, |_| Tone::Danger);
-    let refusals = log.findings.iter();
-    let refusals = refusals.filter(|finding| finding.code == FindingCode::DecisionRefused);
+    let refusals = log.findings.iter().filter(|finding| finding.code == FindingCode::DecisionRefused);
     let all = blocker.into_iter().chain(refusals.map(|refusal| refusal.text.clone())).collect::<Vec<_>>();
     (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
 }
@@ -395,8 +384,7 @@ pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     if plan.undoes.is_some() || !plan.act.always_needs_kafka_version() {
         return Vec::new();
     }
-    let dirs = plan.log_dirs.iter();
-    let unmarked = dirs.filter(|dir| misses_clean_marker(plan, dir));
+    let unmarked = plan.log_dirs.iter().filter(|dir| misses_clean_marker(plan, dir));
     let unmarked: Vec<_> = unmarked.map(|dir| dir_label(plan, &dir.path)).collect();
     let reread = reread_bytes(plan);
     let size = bytes(reread);
@@ -438,12 +426,10 @@ pub(crate) fn startup_text(hand_over: HandOver) -> &'static str {
 
 /// Returns the names of the changed partitions that match.
 fn names_where(plan: &RecoveryPlan, matches: impl Fn(&PartitionPlan) -> bool) -> Vec<&str> {
-    let logs = plan.partitions();
-    let logs = logs.filter(|log| !log.steps.is_empty() && matches(log));
+    let logs = plan.partitions().filter(|log| !log.steps.is_empty() && matches(log));
     logs.map(|log| log.dir_name.as_str()).collect()
 }
 
-/// Returns the partitions that a plan salvages.
 pub(crate) fn salvaged(plan: &RecoveryPlan) -> impl Iterator<Item = (&PartitionPlan, &Salvage)> {
     plan.partitions().filter_map(|log| Some((log, log.verdict.salvage()?)))
 }
@@ -493,8 +479,7 @@ pub(crate) fn salvage_repairs_text(salvage: &Salvage) -> String {
     sentence(&parts.join(", "))
 }
 
-/// Returns the verb of a repair of the metadata log, its past tense, and its object.
-fn metadata_effect(plan: &RecoveryPlan, method: MetadataMethod) -> (&'static str, &'static str, String) {
+fn metadata_effect(plan: &RecoveryPlan, method: MetadataMethod) -> MainEffect {
     let (verb, past, object) = match method {
         MetadataMethod::RemoveFiles => ("remove", "Removed", "the damaged files of the metadata log"),
         MetadataMethod::Refetch => {
@@ -508,10 +493,10 @@ fn metadata_effect(plan: &RecoveryPlan, method: MetadataMethod) -> (&'static str
         MetadataMethod::SingleVoter => ("rewrite", "Rewrote", "the metadata log for a quorum of only this node"),
         MetadataMethod::RestoreStrays => {
             let strays = plural(restored_strays(plan), "stray partition", "stray partitions");
-            return ("restore", "Restored", strays);
+            return MainEffect { verb: "restore", past: "Restored", object: strays };
         }
     };
-    (verb, past, object.to_owned())
+    MainEffect { verb, past, object: object.to_owned() }
 }
 
 /// Counts the `-stray` dirs that `plan` renames back.
@@ -532,19 +517,8 @@ pub(crate) fn metadata_risk(method: MetadataMethod, harmless: &'static str) -> (
     }
 }
 
-/// Returns what an evacuation copies, as the object of a sentence.
-fn evacuation_object(plan: Evacuation<'_>) -> String {
-    let count = plural(plan.copies().count() as u64, "partition", "partitions");
-    format!("{count} off {}", plan.source.path.display())
-}
-
 fn evacuation_effect(plan: Evacuation<'_>) -> Vec<PlanLine> {
-    let moves = || {
-        plan.copies().filter_map(|(log, _)| match &log.verdict {
-            Verdict::Move(relocation) => Some(relocation),
-            _ => None,
-        })
-    };
+    let moves = || plan.copies().filter_map(|(log, _)| log.verdict.relocation());
     let mut sentences = Vec::new();
     for target in plan.targets() {
         let here = || moves().filter(|moved| moved.to == target);

@@ -55,11 +55,8 @@ pub(crate) fn is_changed(log: &PartitionPlan) -> bool {
 
 /// Returns the partitions that the plan changes, with their log dirs. Those that get shorter come first.
 fn changed_partitions(plan: &RecoveryPlan) -> Vec<(&LogDirPlan, &PartitionPlan)> {
-    let dirs = plan.log_dirs.iter();
-    let mut logs: Vec<_> = dirs
-        .flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)))
-        .filter(|(_, log)| is_changed(log))
-        .collect();
+    let logs = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
+    let mut logs: Vec<_> = logs.filter(|(_, log)| is_changed(log)).collect();
     logs.order_by_cached_key(|(_, log)| !effect::shortens(log));
     logs
 }

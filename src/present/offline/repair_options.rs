@@ -23,7 +23,6 @@ pub(crate) const OPTIONS: [OnLoss; 5] =
 const NEEDS_MARKER: &str =
     "Needs --hand-over clean, and usable indexes in the damaged segment. Its plan shows the loss.";
 
-/// A damaged partition and its options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PartitionRepairs {
     pub(crate) log_dir: PathBuf,
@@ -108,8 +107,7 @@ pub(crate) type Damaged<'a> = (&'a Path, &'a PartitionPlan, &'a TopicPartition);
 
 /// Returns the damaged partitions of `scan`. The one that Kafka would cut the most comes first.
 pub(crate) fn damaged(scan: &RecoveryPlan) -> Vec<Damaged<'_>> {
-    let dirs = scan.log_dirs.iter();
-    let logs = dirs.flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
+    let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
     let mut damaged: Vec<_> = logs
         .filter(|(_, log)| is_damaged(log))
         .filter_map(|(dir, log)| Some((dir.path.as_path(), log, log.topic_partition.as_ref()?)))
@@ -155,13 +153,11 @@ fn damage_text(log: &PartitionPlan) -> String {
     if let Some(damage) = log.findings.iter().find_map(|finding| finding.damage) {
         return format!("The data at {} is corrupt.", damage.offsets_text());
     }
-    let mut findings = log.findings.iter();
-    let worst = findings.find(|finding| finding.severity >= Severity::Loss);
+    let worst = log.findings.iter().find(|finding| finding.severity >= Severity::Loss);
     worst
         .map_or_else(|| "Kafka would delete valid records at startup.".to_owned(), |finding| with_period(&finding.text))
 }
 
-/// The plans that try each option.
 struct Trials<'a> {
     tried: &'a [(OnLoss, RecoveryPlan)],
     holders: &'a dyn Fn(&TopicPartition) -> Holders,
@@ -198,14 +194,10 @@ impl Trials<'_> {
             }
         };
         options.first()?;
-        options.push(RepairOption {
-            decision: OnLoss::Ask,
-            loss: LossAccount::of_log(scanned, self.holders),
-            outcome: Ok(later.to_owned()),
-            needs_marker: false,
-        });
+        let loss = LossAccount::of_log(scanned, self.holders);
         // Refetching the whole replica would be slower than starting Kafka, which refetches only its end.
-        let needs_only_end = is_refetched(scanned, &LossAccount::of_log(scanned, self.holders));
+        let needs_only_end = is_refetched(scanned, &loss);
+        options.push(RepairOption { decision: OnLoss::Ask, loss, outcome: Ok(later.to_owned()), needs_marker: false });
         options.order_by_key(|option| (rank(option), needs_only_end && option.decision == OnLoss::SetAside));
         Some(options)
     }
@@ -280,15 +272,12 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
 
 /// Returns why the planner did not follow an option.
 fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
-    let mut findings = log.findings.iter();
-    let refusal = findings.find(|finding| finding.code == FindingCode::DecisionRefused);
+    let refusal = log.findings.iter().find(|finding| finding.code == FindingCode::DecisionRefused);
     match (refusal, &log.verdict) {
         (_, Verdict::Ask(ask)) if let (OnLoss::SetAside, Some(why)) = (option, &ask.no_set_aside) => {
             text::sentence(why)
         }
-        (Some(finding), _) if option == OnLoss::Salvage => {
-            format!("{} {}", finding.text, finding.next)
-        }
+        (Some(finding), _) if option == OnLoss::Salvage => format!("{} {}", finding.text, finding.next),
         (Some(finding), _) => finding.text.clone(),
         (None, Verdict::Refused { cause } | Verdict::Unreadable { cause }) => cause.clone(),
         (None, _) if option == OnLoss::Salvage => "No damaged range was found that a salvage can repair".to_owned(),

@@ -90,17 +90,12 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
             }
         }
         (PlanKind::Truncate, [one]) if let Verdict::Truncate(cut) = &one.verdict => match cut.asked {
-            TruncationTarget::Offset(offset) => {
-                format!("Truncate {object} at offset {}", text::offset(offset))
-            }
+            TruncationTarget::Offset(offset) => format!("Truncate {object} at offset {}", text::offset(offset)),
             other => format!("Truncate {object} at {}", other.label()),
         },
         (PlanKind::Salvage, _) => format!("Salvage {object}"),
         (PlanKind::Truncate, _) => format!("Truncate {object}"),
-        (PlanKind::CleanUp, _) => {
-            let freed = PlanSummary::of(plan).freed_bytes;
-            format!("Free {} of disk space", bytes(freed))
-        }
+        (PlanKind::CleanUp, _) => format!("Free {} of disk space", bytes(PlanSummary::of(plan).freed_bytes)),
         (PlanKind::Mend, _) if plan.accepts_losses() => "Accept the loss".to_owned(),
         (PlanKind::Mend, _) => "Fix startup problems".to_owned(),
         (PlanKind::Metadata(_), _) => "Repair the metadata log".to_owned(),
@@ -318,8 +313,7 @@ pub(in crate::present) fn brief(
 
 /// Returns what the preview of a truncation would delete, or why it cannot be applied.
 pub(crate) fn truncation_preview(plan: &RecoveryPlan, loss: &LossAccount) -> Result<Vec<PlanLine>, String> {
-    let mut all = plan.partitions();
-    let Some(log) = all.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
+    let Some(log) = plan.partitions().find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
         return Err("This directory is not a partition that can be truncated.".to_owned());
     };
     let finding = |code| log.findings.iter().find(|finding| finding.code == code);
@@ -519,7 +513,7 @@ pub(in crate::present) fn details(
     for (dir, log) in changed_partitions(plan) {
         let place = format!("{} on {}", log.dir_name, dir_label(plan, &dir.path));
         lines.push(line("Partition", Tone::Warn, place));
-        lines.extend(new_ends(log));
+        lines.extend(new_ends(log).into_iter().map(|text| line("", Tone::Plain, text)));
         let steps = log.steps.iter().map(recovery::step);
         lines.extend(steps.map(|text| line("", Tone::Plain, format!("  {text}"))));
     }
@@ -528,8 +522,7 @@ pub(in crate::present) fn details(
         if !operations.is_empty() {
             lines.push(line("Log dir", Tone::Warn, dir_label(plan, &dir.path)));
         }
-        let operations = operations.into_iter();
-        lines.extend(operations.map(|text| line("", Tone::Plain, format!("  {text}"))));
+        lines.extend(operations.iter().map(|text| line("", Tone::Plain, format!("  {text}"))));
     }
     let problems = plan.partitions().filter_map(remaining_problem);
     lines.extend(problems.filter(|problem| !remains.contains(problem)));
@@ -549,33 +542,28 @@ pub(in crate::present) fn details(
     lines
 }
 
-/// Describes the new ends of a partition.
-fn new_ends(log: &PartitionPlan) -> Vec<PlanLine> {
+fn new_ends(log: &PartitionPlan) -> Vec<String> {
     let mut lines = Vec::new();
     if let Verdict::Delete(deletion) = &log.verdict {
         let freed = bytes(deletion.freed);
         let what = if log.is_compaction() { "overwritten records".to_owned() } else { deletion.cost.label() };
-        let text = format!("Frees {freed} ({what}).");
-        lines.push(line("", Tone::Plain, text));
+        lines.push(format!("Frees {freed} ({what})."));
         if deletion.deleted_segments > 0
             && let Some(start) = log.log_start_offset
         {
-            let text = format!("The log start offset becomes {}.", text::offset(start));
-            lines.push(line("", Tone::Plain, text));
+            lines.push(format!("The log start offset becomes {}.", text::offset(start)));
         }
     } else if let Some(end) = log.log_end_offset
         && shortens(log)
     {
-        let text = format!("The log end offset will be {}.", text::offset(end));
-        lines.push(line("", Tone::Plain, text));
+        lines.push(format!("The log end offset will be {}.", text::offset(end)));
     }
     lines
 }
 
 /// Lists the changes to a log dir's own files.
 fn dir_operations(dir: &LogDirPlan) -> Vec<String> {
-    let fixes = dir.mends.iter();
-    let fixes = fixes.map(|fix| format!("{} ({})", recovery::repair(fix), fix.reason()));
+    let fixes = dir.mends.iter().map(|fix| format!("{} ({})", recovery::repair(fix), fix.reason()));
     let mut operations: Vec<_> = fixes.collect();
     if let Some(undo) = &dir.undo {
         let steps = undo.checkpoints.iter().chain(&undo.marker);
