@@ -11,7 +11,6 @@ use crate::terms::{Timestamp, TopicPartition};
 
 const MIN_ISR: &str = "min.insync.replicas";
 
-/// One sample of the cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ClusterFacts {
@@ -194,13 +193,10 @@ pub struct ReplicaForecast {
 /// The numbers of partitions and replicas that need attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ClusterTotals {
-    /// The total number of partitions.
     pub partitions: u64,
     /// Replicas that are not in sync.
     pub out_of_sync: u64,
-    /// The number of partitions below `min.insync.replicas`.
     pub under_min_isr: u64,
-    /// Partitions without a leader.
     pub without_leader: u64,
     /// Partitions whose only in-sync replica is on this host.
     pub only_here: u64,

@@ -10,7 +10,6 @@ use crate::terms::{CommandLine, Timestamp, shell};
 
 use crate::format::quantity::{duration_text, plural_text};
 
-/// The start of the description of a crash loop.
 const LABEL: &str = "CRASH LOOP: ";
 /// The recommended limit, as a multiple of the startup time.
 const MARGIN: u64 = 2;
@@ -20,7 +19,6 @@ const RESTART_S: u64 = 60;
 const TOLERANCE_PERCENT: i64 = 25;
 /// The ms that a JVM may take to log its first line.
 const JVM_START_MS: u64 = 10_000;
-/// What to raise if the kernel kills the broker.
 const MORE_MEMORY: &str = "the memory limit (MemoryMax=, resources.limits.memory), or lower the heap (KAFKA_HEAP_OPTS)";
 /// The assumed read rate of a log dir's disk, in bytes per second.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole, positive constant")]
@@ -31,7 +29,6 @@ const DISK_RATE: u64 = ASSUMED_RATES.disk as u64;
 pub(crate) struct ForecastInput<'a> {
     /// The earlier startups and the supervisor.
     pub history: &'a StartupHistory,
-    /// When the process began.
     pub began: Option<Timestamp>,
     pub now: Timestamp,
     /// The time left; `None` if it is unknown.
@@ -42,15 +39,12 @@ pub(crate) struct ForecastInput<'a> {
 
 impl<'a> ForecastInput<'a> {
     pub(crate) fn of(report: &StartupReport, history: &'a StartupHistory, reads: OfflineReads) -> Self {
+        let is_loading = report.phase <= StartupPhase::Loading;
         Self {
             history,
             began: report.began,
             now: report.at,
-            left: if report.phase <= StartupPhase::Loading {
-                report.progress.and_then(|progress| progress.left)
-            } else {
-                None
-            },
+            left: if is_loading { report.progress.and_then(|progress| progress.left) } else { None },
             offline: offline(report, reads),
         }
     }
@@ -77,7 +71,6 @@ pub(crate) enum Basis {
     UsualDisk,
 }
 
-/// The forecast for a startup.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct StartupForecast {
     /// The crash loop, as a sentence; `None` if there is none.
@@ -86,11 +79,9 @@ pub(crate) struct StartupForecast {
     pub killed: Option<Kill>,
     /// The kill that may end it, if the time left is unknown.
     pub limit: Option<Kill>,
-    /// The advice: to wait, or to recover offline.
     pub advice: Option<String>,
 }
 
-/// A kill of the starting broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Kill {
     pub at: Timestamp,
@@ -102,11 +93,13 @@ pub(crate) struct Kill {
 
 /// Returns the forecast for a startup that is in progress or has just ended.
 pub(crate) fn forecast(prospect: &ForecastInput<'_>) -> StartupForecast {
-    let mut foresight =
-        StartupForecast { killed: kill(prospect), limit: possible_kill(prospect), ..StartupForecast::default() };
-    foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref()).map(|text| format!("{LABEL}{text}"));
-    foresight.advice = advice(prospect, foresight.killed.as_ref());
-    foresight
+    let killed = kill(prospect);
+    StartupForecast {
+        crash_loop: crash_loop(prospect, killed.as_ref()).map(|text| format!("{LABEL}{text}")),
+        advice: advice(prospect, killed.as_ref()),
+        limit: possible_kill(prospect),
+        killed,
+    }
 }
 
 /// What is known about the reads of an offline recovery.
@@ -118,15 +111,13 @@ pub(crate) struct OfflineReads {
     pub bytes: Option<u64>,
 }
 
-/// Returns the forecast for a report.
 pub(crate) fn forecast_report(
     report: &StartupReport,
     history: &StartupHistory,
     reads: OfflineReads,
 ) -> StartupForecast {
-    let mut foresight = forecast(&ForecastInput::of(report, history, reads));
-    foresight.limit.take_if(|_| report.phase > StartupPhase::Loading);
-    foresight
+    let forecast = forecast(&ForecastInput::of(report, history, reads));
+    if report.phase > StartupPhase::Loading { StartupForecast { limit: None, ..forecast } } else { forecast }
 }
 
 /// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
@@ -170,8 +161,8 @@ fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
     let began = prospect.began?;
     let age = prospect.now.0.saturating_sub(began.0);
     let needs = u64::try_from(age.saturating_add(prospect.left?.likely_ms)).ok()?;
-    let limit = limit(prospect.history, 2).filter(|(ms, ..)| *ms < needs)?;
-    let is_ahead = matches!(limit.2, Setting::Unit(..)) || is_kill_ahead(prospect.history, age);
+    let limit = limit(prospect.history, 2).filter(|limit| limit.ms < needs)?;
+    let is_ahead = matches!(limit.setting, Setting::Unit(..)) || is_kill_ahead(prospect.history, age);
     is_ahead.then(|| kill_by(limit, began, needs))
 }
 
@@ -195,10 +186,10 @@ pub(super) fn latest_end(history: &StartupHistory) -> Option<i64> {
 
 /// Names what keeps killing the log recovery, in full sentences.
 pub(crate) fn recovery_killer(history: &StartupHistory) -> Option<String> {
-    let (ms, who, _) = limit(history, 2)?;
+    let Limit { ms, description, .. } = limit(history, 2)?;
     // A limit that is much longer has been raised since, or did not end them.
-    i64::try_from(ms).ok().filter(|ms| *ms > 0 && is_kill_ahead(history, *ms))?;
-    Some(format!("Log recovery keeps being killed by {who}. Each startup begins it again."))
+    let has_killed = ms > 0 && is_kill_ahead(history, i64::try_from(ms).ok()?);
+    has_killed.then(|| format!("Log recovery keeps being killed by {description}. Each startup begins it again."))
 }
 
 /// Returns the next limit of a startup whose end is unknown. One earlier startup is enough, because a pod keeps no more.
@@ -213,14 +204,14 @@ fn possible_kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
         let lasted = u64::try_from(last.lasted_ms?).ok()?;
         lasted.saturating_mul(100).checked_div(last.share()?)
     });
-    let needs = needs.unwrap_or(0).max(limit.0);
+    let needs = needs.unwrap_or(0).max(limit.ms);
     Some(kill_by(limit, began, needs)).filter(|kill| kill.at > prospect.now)
 }
 
 /// Returns the kill of a startup that `needs` this many ms.
-fn kill_by((ms, who, setting): Limit<'_>, began: Timestamp, needs: u64) -> Kill {
+fn kill_by(limit: Limit<'_>, began: Timestamp, needs: u64) -> Kill {
     let minutes = needs.saturating_mul(MARGIN).div_ceil(60_000);
-    let raise = match setting {
+    let raise = match limit.setting {
         Setting::Unit(unit, key) => format!(
             "the limit with systemctl edit {unit}: [Service] {key}={minutes}min, then run systemctl daemon-reload. It applies from the next start",
             unit = shell::quote_display(&unit)
@@ -234,7 +225,7 @@ fn kill_by((ms, who, setting): Limit<'_>, began: Timestamp, needs: u64) -> Kill 
             "the limit that kills the broker (a pod's startupProbe or a unit's TimeoutStartSec) to more than {minutes} min"
         ),
     };
-    Kill { at: Timestamp(began.0.saturating_add_unsigned(ms)), who, raise }
+    Kill { at: Timestamp(began.0.saturating_add_unsigned(limit.ms)), who: limit.description, raise }
 }
 
 /// What can be raised.
@@ -245,8 +236,12 @@ enum Setting<'a> {
     Unknown,
 }
 
-/// A limit on the startup time in ms, its description and its setting.
-type Limit<'a> = (u64, String, Setting<'a>);
+/// A limit on the startup time.
+struct Limit<'a> {
+    ms: u64,
+    description: String,
+    setting: Setting<'a>,
+}
 
 /// Checks whether out-of-memory kills explain the startups that ended without a message.
 pub(super) fn lacks_memory(history: &StartupHistory) -> bool {
@@ -263,8 +258,8 @@ fn limit(history: &StartupHistory, at_least: usize) -> Option<Limit<'_>> {
     if let Some(unit) = &supervision.unit
         && let Some((ms, key)) = unit.deadline()
     {
-        let who = format!("{key}={} of {}", duration_text(ms / 1000), unit.name);
-        return Some((ms, who, Setting::Unit(&unit.name, key)));
+        let description = format!("{key}={} of {}", duration_text(ms / 1000), unit.name);
+        return Some(Limit { ms, description, setting: Setting::Unit(&unit.name, key) });
     }
     let ends = history.failed.iter().filter(|attempt| attempt.was_killed());
     let mut ages: Vec<i64> = ends.filter_map(|attempt| attempt.lasted_ms).rev().collect();
@@ -286,11 +281,8 @@ fn limit(history: &StartupHistory, at_least: usize) -> Option<Limit<'_>> {
     } else {
         ("a probe or a timeout, which", Setting::Unknown)
     };
-    let startups = match ages.len() {
-        1 => "startup".to_owned(),
-        more => format!("{more} startups"),
-    };
-    Some((ms, format!("{who} ended the previous {startups} after about {age}"), setting))
+    let startups = if ages.len() == 1 { "startup".to_owned() } else { format!("{} startups", ages.len()) };
+    Some(Limit { ms, description: format!("{who} ended the previous {startups} after about {age}"), setting })
 }
 
 /// Describes the failed startups and the prospects of the current one. Fewer than two failures are no loop.
@@ -384,18 +376,19 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
     let offline = prospect.offline.map(|(seconds, _)| seconds.saturating_add(RESTART_S));
     let offline_text = offline.map_or_else(|| "an unknown time".to_owned(), |s| format!("about {}", duration_text(s)));
     let stop = "Stopping discards all progress";
-    if kill.is_some() {
-        return Some(format!(
-            "this startup will not finish: raise the limit, or stop the broker, run {} and start it again ({offline_text} in total)",
-            CommandLine::recover()
-        ));
-    }
-    Some(match prospect.gain_of_stop() {
-        Some(_) => format!(
-            "recovering offline is faster: it takes {offline_text}. Stop the broker, and kill it if it keeps recovering. Then run {} and start it again. {stop}",
-            CommandLine::recover()
-        ),
-        None => format!("wait: an offline recovery takes {offline_text}. {stop}"),
+    let recover = CommandLine::recover();
+    Some(if kill.is_some() {
+        format!(
+            "this startup will not finish: raise the limit, or stop the broker, run {recover} and start it again \
+             ({offline_text} in total)"
+        )
+    } else if prospect.gain_of_stop().is_some() {
+        format!(
+            "recovering offline is faster: it takes {offline_text}. Stop the broker, and kill it if it keeps \
+             recovering. Then run {recover} and start it again. {stop}"
+        )
+    } else {
+        format!("wait: an offline recovery takes {offline_text}. {stop}")
     })
 }
 

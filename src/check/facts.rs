@@ -235,16 +235,13 @@ impl Denials {
             };
             let problem = Problem::of_finding(&denied_finding(first, errors.len() - 1), dir.as_deref());
             let worse = problems.iter().take_while(|other| other.finding.severity > Severity::Warning).count();
-            problems.insert(worse, Problem { kind: ProblemKind::Permissions, ..problem });
+            problems.insert(worse, problem.kind(ProblemKind::Permissions));
         }
     }
 }
 
 fn denied_finding(error: &str, others: usize) -> Finding {
-    let others = match others {
-        0 => String::new(),
-        count => format!(", and {count} more"),
-    };
+    let others = if others == 0 { String::new() } else { format!(", and {others} more") };
     let error = FileError { message: format!("{}{error}", lead_in::DENIED_READ), failure: Some(IoFailure::DENIED) };
     let finding = Finding::new(FindingCode::Unreadable, Severity::Warning, format!("{error}{others}"));
     finding.caused_by(Some(&error)).next(rights::access_advice())

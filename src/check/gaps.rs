@@ -46,7 +46,7 @@ impl ComparedGap<'_> {
             },
         };
         let problem = Problem::of_finding(&finding, Some(self.log_dir)).partition(self.dir_name);
-        Some(Problem { kind: ProblemKind::RemovedMiddle, ..problem })
+        Some(problem.kind(ProblemKind::RemovedMiddle))
     }
 
     /// Returns the records that the replica is proved to lack.

@@ -88,7 +88,6 @@ fn in_other_partitions(found: &[Problem], known: &[Problem], counts: impl Fn(&Pr
     found.iter().filter(|problem| !known.contains(&problem.partition)).cloned().collect()
 }
 
-/// Who has found a problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Origin {
     Rules,
@@ -197,7 +196,6 @@ fn is_truncation(finding: &Finding) -> bool {
     }
 }
 
-/// The findings of one partition dir.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PartitionFindings<'a> {
     pub(crate) log_dir: &'a Path,
@@ -287,7 +285,7 @@ fn failing_disks(problems: &[Problem], evidence: &MitigatingEvidence) -> Vec<Pro
             CommandLine::evacuate().dir(dir).to(Placeholder::Dir)
         );
         let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::FailsLater, text);
-        Problem { kind: ProblemKind::Other("failed_disk"), ..problem.severity(Severity::Warning).dir(dir).next(next) }
+        problem.kind(ProblemKind::Other("failed_disk")).dir(dir).next(next)
     };
     dirs.into_iter().map(warning).collect()
 }

@@ -126,10 +126,7 @@ impl HostReport {
 
     /// Returns a log dir whose volume lacks space.
     pub(crate) fn full_dir(&self) -> Option<&Path> {
-        let is_full = |problem: &&Problem| {
-            problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine
-        };
-        self.problems.iter().find(is_full)?.dir.as_deref()
+        self.problems.iter().find(|problem| problem.is_lack_of_space())?.dir.as_deref()
     }
 
     /// Checks whether `problem` only says that the broker is running, which matters only to someone who would start it.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::loss::{LossAccount, LossCause, OtherCopies};
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, OtherCopies};
 use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, StartupEffect};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::IoFailure;
@@ -39,7 +39,6 @@ pub(crate) enum StartVerdict {
 }
 
 impl StartVerdict {
-    /// Returns the verdict as people read it.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::DoNotStart => "DO NOT START",
@@ -61,7 +60,6 @@ pub(crate) enum StartupImpact {
     Warning,
     /// A check did not run.
     Unchecked,
-    /// Harmless.
     Note,
 }
 
@@ -108,20 +106,13 @@ pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
         (FindingCode::OffsetsGoBack, _) if finding.position.is_none() => false,
         (_, offsets) => finding.is_cut() && offsets.is_some_and(|(first, end)| first >= end),
     };
-    let mut deleted = log
-        .findings
-        .iter()
-        .filter(|finding| finding.severity == Severity::Loss && !finding.survives_startup())
-        .peekable();
-    let mut entries = loss
-        .entries
-        .iter()
-        .filter(|entry| {
-            entry.partition == log.dir_name
-                && (entry.cause == LossCause::StartupRecovery
-                    || entry.cause == LossCause::AlreadyLost && entry.first_offset >= log.log_end_offset)
-        })
-        .peekable();
+    let is_deletion = |finding: &&Finding| finding.severity == Severity::Loss && !finding.survives_startup();
+    let mut deleted = log.findings.iter().filter(is_deletion).peekable();
+    let is_of_tail = |entry: &&LossEntry| {
+        entry.cause == LossCause::StartupRecovery
+            || entry.cause == LossCause::AlreadyLost && entry.first_offset >= log.log_end_offset
+    };
+    let mut entries = loss.entries.iter().filter(|entry| entry.partition == log.dir_name).filter(is_of_tail).peekable();
     deleted.peek().is_some()
         && deleted.all(is_at_end)
         && entries.peek().is_some()
@@ -265,7 +256,6 @@ pub(crate) enum Urgency {
     Danger,
 }
 
-/// The verdicts on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Label {
     Checking,

@@ -6,7 +6,6 @@ use crate::terms::Timestamp;
 
 static OFFSET_MS: AtomicI64 = AtomicI64::new(0);
 
-/// Returns the current time.
 pub(crate) fn now() -> Timestamp {
     let wall = jiff::Timestamp::now().as_millisecond();
     Timestamp(wall.saturating_add(OFFSET_MS.load(Ordering::Relaxed)))

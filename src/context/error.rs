@@ -68,6 +68,11 @@ impl OpError {
         Self { exit, code: ErrorCode::general(exit), message: message.into(), causes: Vec::new(), hints: Vec::new() }
     }
 
+    /// Returns an error with the message and the causes of `error`.
+    fn of_error(exit: Exit, error: &dyn Error) -> Self {
+        error.source().into_iter().fold(Self::new(exit, error.to_string()), Self::because)
+    }
+
     /// Returns an error of the command line or a settings file.
     pub fn usage(message: impl Into<String>) -> Self {
         Self::new(Exit::Usage, message)
@@ -118,11 +123,7 @@ impl OpError {
 
 impl fmt::Display for OpError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)?;
-        for cause in &self.causes {
-            write!(f, ": {cause}")?;
-        }
-        Ok(())
+        f.write_str(&self.in_one_line())
     }
 }
 
@@ -147,11 +148,7 @@ impl From<SettingsError> for OpError {
             _ => Exit::Usage,
         };
         let hint = subfolder_advice(&error).unwrap_or_else(|| settings_hint(&error).to_owned());
-        let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
-        if let Some(source) = error.source() {
-            this = this.because(source);
-        }
-        this
+        Self::of_error(exit, &error).code(ErrorCode::from(&error)).hint(hint)
     }
 }
 
@@ -243,11 +240,7 @@ impl From<EngineError> for OpError {
             ),
             _ => (Exit::Failed, ""),
         };
-        let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
-        if let Some(source) = error.source() {
-            this = this.because(source);
-        }
-        this
+        Self::of_error(exit, &error).code(ErrorCode::from(&error)).hint(hint)
     }
 }
 

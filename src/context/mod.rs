@@ -13,10 +13,8 @@ pub(crate) use self::error::OpError;
 
 pub use self::error::{ErrorCode, Exit};
 
-/// The settings and the environment of one run.
 #[derive(Debug, Clone)]
 pub(crate) struct Context {
-    /// All settings with their sources.
     pub settings: Settings,
     /// The clock for verdicts and producer expiry.
     pub now: Timestamp,
@@ -35,11 +33,7 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// Returns the state dir.
-    ///
-    /// # Errors
-    ///
-    /// None is configured, and no default location is available.
+    /// Fails if no state dir is configured, and no default location is available.
     pub(crate) fn state_dir(&self) -> Result<&Sourced<PathBuf>, OpError> {
         let dir = self.settings.state_dir.as_ref();
         Ok(dir.ok_or(SettingsError::NoStateDir)?)
@@ -70,7 +64,6 @@ impl Context {
 /// The owner of the log dirs that a run works on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DataOrigin {
-    /// The log dirs belong to a real broker.
     Broker,
     /// The log dirs belong to a demo. The clock starts at the time of its data.
     Demo,
@@ -99,7 +92,6 @@ pub(crate) struct MirrorSources {
 }
 
 impl MirrorSources {
-    /// Returns whether no file and no cluster was given.
     pub(crate) fn is_empty(&self) -> bool {
         self.mm2.is_none() && self.cluster.is_empty() && self.facts.is_empty()
     }
@@ -143,11 +135,9 @@ impl MirrorSources {
 pub(crate) struct ClusterSource {
     /// The cluster's alias in the MirrorMaker 2 configuration.
     pub alias: String,
-    /// Where the cluster is read from.
     pub at: ClusterLocation,
 }
 
-/// Where a cluster is read from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ClusterLocation {
     /// The log dirs of one of its brokers.

@@ -6,7 +6,6 @@
 /// The unit of a broker key, relative to the unit of the topic key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum ConfigUnit {
-    /// Both keys use the same unit.
     Same,
     /// Minutes, where the topic's key counts milliseconds.
     Minutes,
@@ -25,7 +24,6 @@ impl ConfigUnit {
     }
 }
 
-/// The keys and the default of one log setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ConfigKey {
     /// The topic-level config key, such as `retention.ms`.
@@ -39,78 +37,59 @@ pub(crate) struct ConfigKey {
 use ConfigUnit::{Hours, Minutes, Same};
 
 impl ConfigKey {
-    /// The topic setting `index.interval.bytes`. The default is `4096`.
     pub(crate) const INDEX_INTERVAL_BYTES: Self =
         Self { topic: "index.interval.bytes", broker: &[("log.index.interval.bytes", Same)], default: "4096" };
-    /// The topic setting `segment.index.bytes`. The default is `10485760`.
     pub(crate) const SEGMENT_INDEX_BYTES: Self =
         Self { topic: "segment.index.bytes", broker: &[("log.index.size.max.bytes", Same)], default: "10485760" };
-    /// The topic setting `segment.bytes`. The default is `1073741824`.
     pub(crate) const SEGMENT_BYTES: Self =
         Self { topic: "segment.bytes", broker: &[("log.segment.bytes", Same)], default: "1073741824" };
     /// `internal.segment.bytes` (Kafka 4.1 and later), which overrides `segment.bytes` if set.
     pub(crate) const INTERNAL_SEGMENT_BYTES: Self = Self { topic: "internal.segment.bytes", broker: &[], default: "" };
-    /// The topic setting `preallocate`. The default is `false`.
     pub(crate) const PREALLOCATE: Self =
         Self { topic: "preallocate", broker: &[("log.preallocate", Same)], default: "false" };
-    /// The topic setting `segment.ms`. The default is `604800000`.
     pub(crate) const SEGMENT_MS: Self =
         Self { topic: "segment.ms", broker: &[("log.roll.ms", Same), ("log.roll.hours", Hours)], default: "604800000" };
-    /// The topic setting `segment.jitter.ms`. The default is `0`.
     pub(crate) const SEGMENT_JITTER_MS: Self = Self {
         topic: "segment.jitter.ms",
         broker: &[("log.roll.jitter.ms", Same), ("log.roll.jitter.hours", Hours)],
         default: "0",
     };
-    /// The topic setting `retention.ms`. The default is `604800000`.
     pub(crate) const RETENTION_MS: Self = Self {
         topic: "retention.ms",
         broker: &[("log.retention.ms", Same), ("log.retention.minutes", Minutes), ("log.retention.hours", Hours)],
         default: "604800000",
     };
-    /// The topic setting `retention.bytes`. The default is `-1`.
     pub(crate) const RETENTION_BYTES: Self =
         Self { topic: "retention.bytes", broker: &[("log.retention.bytes", Same)], default: "-1" };
-    /// The topic setting `local.retention.ms`. The default is `-2`.
     pub(crate) const LOCAL_RETENTION_MS: Self =
         Self { topic: "local.retention.ms", broker: &[("log.local.retention.ms", Same)], default: "-2" };
-    /// The topic setting `local.retention.bytes`. The default is `-2`.
     pub(crate) const LOCAL_RETENTION_BYTES: Self =
         Self { topic: "local.retention.bytes", broker: &[("log.local.retention.bytes", Same)], default: "-2" };
-    /// The topic setting `file.delete.delay.ms`. The default is `60000`.
     pub(crate) const FILE_DELETE_DELAY_MS: Self =
         Self { topic: "file.delete.delay.ms", broker: &[("log.segment.delete.delay.ms", Same)], default: "60000" };
-    /// The topic setting `cleanup.policy`. The default is `delete`.
     pub(crate) const CLEANUP_POLICY: Self =
         Self { topic: "cleanup.policy", broker: &[("log.cleanup.policy", Same)], default: "delete" };
-    /// The topic setting `min.insync.replicas`. The default is `1`.
     pub(crate) const MIN_INSYNC_REPLICAS: Self =
         Self { topic: "min.insync.replicas", broker: &[("min.insync.replicas", Same)], default: "1" };
-    /// The topic setting `delete.retention.ms`. The default is `86400000`.
     pub(crate) const DELETE_RETENTION_MS: Self = Self {
         topic: "delete.retention.ms",
         broker: &[("log.cleaner.delete.retention.ms", Same)],
         default: "86400000",
     };
-    /// The topic setting `min.compaction.lag.ms`. The default is `0`.
     pub(crate) const MIN_COMPACTION_LAG_MS: Self =
         Self { topic: "min.compaction.lag.ms", broker: &[("log.cleaner.min.compaction.lag.ms", Same)], default: "0" };
-    /// The topic setting `max.compaction.lag.ms`. The default is `9223372036854775807`.
     pub(crate) const MAX_COMPACTION_LAG_MS: Self = Self {
         topic: "max.compaction.lag.ms",
         broker: &[("log.cleaner.max.compaction.lag.ms", Same)],
         default: "9223372036854775807",
     };
-    /// The topic setting `min.cleanable.dirty.ratio`. The default is `0.5`.
     pub(crate) const MIN_CLEANABLE_DIRTY_RATIO: Self = Self {
         topic: "min.cleanable.dirty.ratio",
         broker: &[("log.cleaner.min.cleanable.ratio", Same)],
         default: "0.5",
     };
-    /// The topic setting `remote.storage.enable`. The default is `false`.
     pub(crate) const REMOTE_STORAGE_ENABLE: Self =
         Self { topic: "remote.storage.enable", broker: &[], default: "false" };
-    /// The topic setting `remote.log.copy.disable`. The default is `false`.
     pub(crate) const REMOTE_LOG_COPY_DISABLE: Self =
         Self { topic: "remote.log.copy.disable", broker: &[], default: "false" };
     /// The topic setting `max.message.bytes`. The default is 12 bytes more than 1 MiB.

@@ -9,7 +9,7 @@ use std::fmt;
 use crate::format::FormatError;
 use crate::format::control_record::ControlType;
 use crate::format::metadata_record::{
-    MetadataRecord, RecordType, Voter, decode_kraft_version, decode_snapshot_header, decode_voters, record_type_name,
+    MetadataRecord, RecordType, Voter, decode_snapshot_header, decode_voters, record_type_name,
 };
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{Batch, BatchHeader};
@@ -20,7 +20,6 @@ use crate::terms::{LeaderEpoch, Offset, Uuid, limits};
 /// The maximum number of findings that are kept. The rest are only counted.
 const MAX_FINDINGS: usize = 100;
 
-/// The reason why the replay of a snapshot or segment stopped.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FoldError {
     /// A batch has a length below 14.
@@ -30,7 +29,6 @@ pub enum FoldError {
         /// The value of the batch's length field, in bytes.
         size: i32,
     },
-    /// A snapshot does not end in its footer.
     #[error("snapshot has no footer")]
     NoFooter,
     /// A batch is not of magic 2 or its checksum is wrong.
@@ -41,7 +39,6 @@ pub enum FoldError {
 /// An anomaly in a metadata log. The replay continues after it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FoldFinding {
-    /// A record does not decode.
     Undecodable {
         offset: Offset,
         /// The decoding error, or `None` if the batch cannot be split into records.
@@ -50,7 +47,6 @@ pub enum FoldFinding {
     /// A record is of a type or a version that krescue does not know.
     UnknownRecord {
         offset: Offset,
-        /// Its type and version.
         kind: RecordType,
     },
     /// Records are missing before this batch, so the image may lack their changes.
@@ -93,26 +89,25 @@ impl fmt::Display for FoldFinding {
     }
 }
 
-/// Folds a node's metadata into an image.
 #[derive(Debug, Clone, Default)]
 pub struct ImageFold {
-    image: MetadataImage,
+    pub(super) image: MetadataImage,
     limit: Option<Offset>,
     /// Batches of an older epoch are skipped, because Kafka would truncate them in favor of the snapshot.
     snapshot_epoch: Option<LeaderEpoch>,
     transaction: Option<Vec<(Offset, MetadataRecord)>>,
-    findings: Vec<FoldFinding>,
-    findings_left_out: u64,
+    pub(super) findings: Vec<FoldFinding>,
+    pub(super) findings_left_out: u64,
     saw_footer: bool,
-    deleted_topics: BTreeMap<Uuid, String>,
-    voters: Option<Vec<Voter>>,
-    kraft_version: Option<i16>,
+    /// The names, by id, of the topics that were deleted after the snapshot.
+    pub(super) deleted_topics: BTreeMap<Uuid, String>,
+    /// The voters, if control records set them. A static quorum has no such records.
+    pub(crate) voters: Option<Vec<Voter>>,
     /// Set for an inspection, which needs to know whether Kafka can replay the records.
     trace: Option<ReplayTrace>,
 }
 
 impl ImageFold {
-    /// Returns an empty fold.
     pub fn new() -> Self {
         Self::default()
     }
@@ -132,7 +127,6 @@ impl ImageFold {
         self.trace.as_mut().map_or_default(ReplayTrace::take)
     }
 
-    /// Returns whether a metadata transaction is open.
     pub(super) fn is_in_transaction(&self) -> bool {
         self.transaction.is_some()
     }
@@ -182,22 +176,6 @@ impl ImageFold {
         self.image.timestamp = self.image.timestamp.max(header.max_timestamp);
     }
 
-    /// Returns the findings that were kept, and the number of further ones.
-    pub fn findings(&self) -> (&[FoldFinding], u64) {
-        (&self.findings, self.findings_left_out)
-    }
-
-    /// Returns the names, by id, of the topics that were deleted after the snapshot.
-    pub(crate) fn deleted_topics(&self) -> &BTreeMap<Uuid, String> {
-        &self.deleted_topics
-    }
-
-    /// Returns the quorum's voters and the `kraft.version`, if control records set them. A static quorum has no such
-    /// records.
-    pub(crate) fn quorum(&self) -> (Option<&[Voter]>, Option<i16>) {
-        (self.voters.as_deref(), self.kraft_version)
-    }
-
     pub(crate) fn image(&self) -> &MetadataImage {
         &self.image
     }
@@ -215,9 +193,7 @@ impl ImageFold {
         for record in Records::new(header, &plain) {
             match record {
                 Err(_) => return self.undecodable(header),
-                Ok(record) if header.attributes.is_control() => {
-                    self.control(&record, is_snapshot);
-                }
+                Ok(record) if header.attributes.is_control() => self.control(&record, is_snapshot),
                 Ok(record) if !is_snapshot && record.offset < self.image.next_offset => {}
                 Ok(record) => self.record(&record),
             }
@@ -242,9 +218,6 @@ impl ImageFold {
                 }
                 Err(error) => self.found(FoldFinding::Undecodable { offset: record.offset, error: Some(error) }),
             },
-            Some(ControlType::KRaftVersion) => {
-                self.kraft_version = decode_kraft_version(value).ok().or(self.kraft_version);
-            }
             _ if !is_snapshot => {}
             Some(ControlType::SnapshotHeader) => {
                 if let Ok(header) = decode_snapshot_header(value) {
@@ -264,10 +237,7 @@ impl ImageFold {
         };
         let decoded = match decoded {
             Ok(decoded) => decoded,
-            Err(error) => {
-                let error = Some(error);
-                return self.found(FoldFinding::Undecodable { offset, error });
-            }
+            Err(error) => return self.found(FoldFinding::Undecodable { offset, error: Some(error) }),
         };
         if let MetadataRecord::RegisterBroker(broker) = &decoded {
             self.image.highest_levels.0.insert(broker.broker_id, broker.highest_level);
@@ -305,12 +275,8 @@ impl ImageFold {
 
     fn found(&mut self, finding: FoldFinding) {
         match (&mut self.trace, &finding) {
-            (Some(trace), FoldFinding::Undecodable { offset, .. }) => {
-                trace.fault(*offset, ReplayFault::Malformed);
-            }
-            (Some(trace), FoldFinding::Dangling { offset }) => {
-                trace.fault(*offset, ReplayFault::UnknownTarget);
-            }
+            (Some(trace), FoldFinding::Undecodable { offset, .. }) => trace.fault(*offset, ReplayFault::Malformed),
+            (Some(trace), FoldFinding::Dangling { offset }) => trace.fault(*offset, ReplayFault::UnknownTarget),
             _ => {}
         }
         if self.findings.len() < MAX_FINDINGS {

@@ -55,12 +55,10 @@ impl<T> PartialEq for Uncompared<T> {
     }
 }
 
-/// A topic in the metadata image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicImage {
     /// Its id; a topic that is deleted and created again has another.
     pub topic_id: Uuid,
-    /// Its partitions by number.
     pub partitions: Partitions,
 }
 
@@ -71,12 +69,10 @@ impl TopicImage {
     }
 }
 
-/// A partition in the metadata image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionImage {
     /// The brokers that hold it, the preferred leader first.
     pub replicas: BrokerIds,
-    /// The broker ids of the in-sync replicas.
     pub isr: BrokerIds,
     /// The leader; `None` while there is none.
     pub leader: Option<i32>,
@@ -102,9 +98,14 @@ impl PartitionImage {
         first.map_or(&[], |list| list)
     }
 
-    /// Checks whether the ISR has a member other than `broker`.
     pub(crate) fn has_other_in_sync(&self, broker: i32) -> bool {
         self.isr.iter().any(|id| *id != broker)
+    }
+
+    /// Returns the id of the log dir to which the replica on `broker` is assigned.
+    pub(crate) fn directory_of(&self, broker: i32) -> Option<Uuid> {
+        let at = self.replicas.iter().position(|id| *id == broker)?;
+        self.directories.get(at).copied()
     }
 }
 
@@ -116,7 +117,6 @@ impl PartitionImage {
 pub struct Partitions(Vec<(i32, PartitionImage)>);
 
 impl Partitions {
-    /// Returns partition `number`.
     pub fn get(&self, number: i32) -> Option<&PartitionImage> {
         Some(&self.0.get(self.find(number).ok()?)?.1)
     }
@@ -131,16 +131,11 @@ impl Partitions {
         self.0.iter().map(|(_, partition)| partition)
     }
 
-    fn values_mut(&mut self) -> impl Iterator<Item = &mut PartitionImage> {
-        self.0.iter_mut().map(|(_, partition)| partition)
-    }
-
     fn get_mut(&mut self, number: i32) -> Option<&mut PartitionImage> {
         let at = self.find(number).ok()?;
         Some(&mut self.0.get_mut(at)?.1)
     }
 
-    /// Adds partition `number`, or replaces it.
     #[inline]
     fn insert(&mut self, number: i32, partition: PartitionImage) {
         match self.find(number) {
@@ -158,14 +153,12 @@ impl Partitions {
     }
 }
 
-/// A broker's registration in the metadata image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerImage {
     /// Its epoch: the offset of its registration.
     pub broker_epoch: i64,
     /// The id of the broker process, which changes at every startup.
     pub incarnation_id: Uuid,
-    /// The value of `broker.rack`, if set.
     pub rack: Option<String>,
     pub fenced: bool,
     /// The ids of its online log dirs. Empty in metadata from before 3.7.
@@ -196,25 +189,21 @@ impl Default for MetadataImage {
 impl MetadataImage {
     /// Returns the topics that were deleted and created again since the last snapshot, with about the time of that.
     pub(crate) fn recreated_topics(&self) -> impl Iterator<Item = (String, Timestamp)> {
-        let names = self.deleted_names.0.iter();
-        names.filter_map(|(name, at)| at.map(|at| (name.clone(), at)))
+        self.deleted_names.0.iter().filter_map(|(name, at)| at.map(|at| (name.clone(), at)))
     }
 
     pub fn topics(&self) -> impl Iterator<Item = (&str, &TopicImage)> {
         self.topic_ids.values().filter_map(|id| self.topics.get(id)).map(|(name, topic)| (name.as_str(), topic))
     }
 
-    /// Returns the topic `name`.
     pub fn topic(&self, name: &str) -> Option<&TopicImage> {
         self.topics.get(self.topic_ids.get(name)?).map(|(_, topic)| topic)
     }
 
-    /// Returns the name of the topic with `id`.
     pub fn topic_name(&self, id: Uuid) -> Option<&str> {
         self.topics.get(&id).map(|(name, _)| name.as_str())
     }
 
-    /// Returns a partition by its topic's name.
     pub fn partition(&self, partition: &TopicPartition) -> Option<&PartitionImage> {
         self.topic(&partition.topic)?.partitions.get(partition.partition)
     }
@@ -228,7 +217,6 @@ impl MetadataImage {
         }
     }
 
-    /// Returns the overrides of the topic `name`, key to value.
     pub fn topic_configs(&self, name: &str) -> impl Iterator<Item = (&str, &str)> {
         self.configs(ResourceType::Topic, name)
     }
@@ -238,7 +226,6 @@ impl MetadataImage {
         self.configs(ResourceType::Broker, &broker_resource(id))
     }
 
-    /// Returns the override `key` of the topic `name`.
     pub fn topic_config(&self, name: &str, key: &str) -> Option<&str> {
         self.config(ResourceType::Topic, name, key)
     }
@@ -248,12 +235,10 @@ impl MetadataImage {
         self.config(ResourceType::Broker, &broker_resource(id), key)
     }
 
-    /// Returns the brokers by id.
     pub fn brokers(&self) -> impl ExactSizeIterator<Item = (i32, &BrokerImage)> {
         self.brokers.iter().map(|(id, broker)| (*id, broker))
     }
 
-    /// Returns broker `id`.
     pub fn broker(&self, id: i32) -> Option<&BrokerImage> {
         self.brokers.get(&id)
     }
@@ -267,10 +252,8 @@ impl MetadataImage {
         *self.highest_levels.0.get(&broker)?
     }
 
-    /// Returns the features by name.
     pub(crate) fn features(&self) -> impl ExactSizeIterator<Item = (&str, i16)> {
-        let features = self.features.iter();
-        features.map(|(name, level)| (name.as_str(), *level))
+        self.features.iter().map(|(name, level)| (name.as_str(), *level))
     }
 
     /// Returns the quotas by their entity, key to value.
@@ -300,44 +283,37 @@ impl MetadataImage {
                 }
                 let topic = TopicImage { topic_id, partitions: Partitions::default() };
                 self.topics.insert(topic_id, (name, topic));
-                true
             }
-            MetadataRecord::RemoveTopic { topic_id } => self.remove_topic(topic_id),
-            MetadataRecord::Partition(record) => self.apply_partition(record),
-            MetadataRecord::PartitionChange(record) => self.apply_change(record).is_some(),
+            MetadataRecord::RemoveTopic { topic_id } => return self.remove_topic(topic_id),
+            MetadataRecord::Partition(record) => return self.apply_partition(record),
+            MetadataRecord::PartitionChange(record) => return self.apply_change(record).is_some(),
             MetadataRecord::Config(record) => {
                 let resource = (record.resource_type, record.resource_name);
                 set_or_remove(&mut self.configs, resource, record.key, record.value);
-                true
             }
             MetadataRecord::FeatureLevel { name, level: 0 } => {
                 self.features.remove(&name);
-                true
             }
             MetadataRecord::FeatureLevel { name, level } => {
                 self.features.insert(name, level);
-                true
             }
-            MetadataRecord::RegisterBroker(record) => {
-                self.register(record);
-                true
-            }
-            MetadataRecord::UnregisterBroker { broker_id } => self.brokers.remove(&broker_id).is_some(),
+            MetadataRecord::RegisterBroker(record) => self.register(record),
+            MetadataRecord::UnregisterBroker { broker_id } => return self.brokers.remove(&broker_id).is_some(),
             MetadataRecord::FenceBroker { broker_id, fenced } => {
-                let broker = self.brokers.get_mut(&broker_id);
-                broker.map(|broker| broker.fenced = fenced).is_some()
+                let Some(broker) = self.brokers.get_mut(&broker_id) else { return false };
+                broker.fenced = fenced;
             }
-            MetadataRecord::BrokerRegistrationChange(record) => self.apply_registration_change(record).is_some(),
+            MetadataRecord::BrokerRegistrationChange(record) => return self.apply_broker_change(record).is_some(),
             MetadataRecord::ClientQuota(record) => {
                 set_or_remove(&mut self.quotas, record.entity, record.key, record.value);
-                true
             }
-            MetadataRecord::ClearElr { topic } => self.clear_elr(&topic),
+            MetadataRecord::ClearElr { topic } => return self.clear_elr(&topic),
             MetadataRecord::BeginTransaction
             | MetadataRecord::EndTransaction
             | MetadataRecord::AbortTransaction
-            | MetadataRecord::Other(_) => true,
+            | MetadataRecord::Other(_) => {}
         }
+        true
     }
 
     fn remove_topic(&mut self, id: Uuid) -> bool {
@@ -355,7 +331,7 @@ impl MetadataImage {
         for (name, of) in self.topics.values_mut() {
             if topic.is_empty() || name == topic {
                 found = true;
-                for partition in of.partitions.values_mut() {
+                for (_, partition) in &mut of.partitions.0 {
                     partition.elr.clear();
                     partition.last_known_elr.clear();
                 }
@@ -364,12 +340,8 @@ impl MetadataImage {
         found
     }
 
-    fn topic_by_id(&mut self, id: Uuid) -> Option<&mut TopicImage> {
-        self.topics.get_mut(&id).map(|(_, topic)| topic)
-    }
-
     fn apply_partition(&mut self, record: PartitionRecord) -> bool {
-        let Some(topic) = self.topic_by_id(record.topic_id) else {
+        let Some((_, topic)) = self.topics.get_mut(&record.topic_id) else {
             return false;
         };
         let partition = PartitionImage {
@@ -435,7 +407,7 @@ impl MetadataImage {
         }
     }
 
-    fn apply_registration_change(&mut self, record: BrokerRegistrationChange) -> Option<()> {
+    fn apply_broker_change(&mut self, record: BrokerRegistrationChange) -> Option<()> {
         let broker = self.brokers.get_mut(&record.broker_id)?;
         match record.fenced {
             FencingChange::Fence => broker.fenced = true,
@@ -528,7 +500,6 @@ fn broker_resource(id: Option<i32>) -> String {
     id.map_or_default(|id| id.to_string())
 }
 
-/// Parses `NAME://HOST:PORT`, a listener of `broker`.
 fn parse_endpoint(text: &str, broker: &RegistrationZnode) -> Option<EndPoint> {
     let (name, address) = text.split_once("://")?;
     let (host, port) = address.rsplit_once(':')?;

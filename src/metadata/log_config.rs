@@ -14,14 +14,11 @@ pub(crate) const REPLICA_FETCH_MAX_BYTES: &str = "replica.fetch.max.bytes";
 /// The result of [`min_segment_bytes`] for Kafka's defaults, which is the default of `max.message.bytes`.
 pub(crate) const DEFAULT_MIN_SEGMENT_BYTES: u64 = 1_048_588;
 
-/// The config level that set a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConfigSource {
-    /// An override of the topic.
     Topic,
     Broker,
     AllBrokers,
-    /// The value is set in `server.properties`.
     Static,
     /// Kafka's default: no level sets the value.
     Default,
@@ -42,17 +39,14 @@ impl fmt::Display for ConfigSource {
     }
 }
 
-/// A setting's value with its origin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogConfigValue<T> {
     /// The parsed value, in the topic key's unit.
     pub value: T,
-    /// The level that set the value.
     pub source: ConfigSource,
     pub key: &'static str,
 }
 
-/// The value of `cleanup.policy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum CleanupPolicy {
     /// Kafka deletes old segments.
@@ -71,18 +65,15 @@ impl CleanupPolicy {
         matches!(self, Self::Delete | Self::CompactDelete)
     }
 
-    /// Returns whether the cleaner compacts the log.
     pub(crate) fn compacts(self) -> bool {
         matches!(self, Self::Compact | Self::CompactDelete)
     }
 }
 
-/// The phase of the broker for which settings are resolved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ConfigPhase {
     /// The broker is loading its logs, so its dynamic configs are not in effect yet.
     Boot,
-    /// The broker is serving requests.
     Running,
 }
 
@@ -91,7 +82,6 @@ pub enum ConfigPhase {
 pub struct ReportedConfig {
     /// The value, in the unit of the topic's key.
     pub value: String,
-    /// The level that set the value, according to the broker.
     pub source: ConfigSource,
 }
 
@@ -100,9 +90,7 @@ pub struct ReportedConfig {
 pub struct ConfigLevels<'a> {
     /// The effective values that the running broker reported, by topic key. They take precedence over all levels.
     pub told: Option<&'a BTreeMap<String, ReportedConfig>>,
-    /// The metadata, if there is any.
     pub image: Option<&'a MetadataImage>,
-    /// The broker, if it is known.
     pub broker_id: Option<i32>,
     /// The topic overrides that the operator supplied. They take precedence over those in the metadata.
     pub named: Option<&'a BTreeMap<String, String>>,
@@ -112,12 +100,10 @@ pub struct ConfigLevels<'a> {
     pub moment: ConfigPhase,
 }
 
-/// A config value that Kafka rejects.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{key} has the value {value:?} ({origin}), which Kafka rejects")]
 pub struct InvalidConfig {
     pub key: &'static str,
-    /// The rejected text.
     pub value: String,
     pub origin: ConfigSource,
 }
@@ -129,7 +115,6 @@ pub(crate) fn min_segment_bytes(max_message_bytes: Option<u64>, replica_fetch_ma
     max_message_bytes.unwrap_or(DEFAULT_MIN_SEGMENT_BYTES).max(replica_fetch_max_bytes.unwrap_or(1 << 20))
 }
 
-/// The settings of a log.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct LogConfig {
     /// Bytes of data between two entries of an index.
@@ -156,7 +141,6 @@ pub struct LogConfig {
     pub local_retention_bytes: LogConfigValue<i64>,
     /// The delay between renaming a segment to `.deleted` and unlinking it, in ms.
     pub file_delete_delay_ms: LogConfigValue<i64>,
-    /// Whether old records are deleted, compacted or both.
     pub cleanup_policy: LogConfigValue<CleanupPolicy>,
     /// The number of replicas that must be in sync for a write with `acks=all`.
     pub min_insync_replicas: LogConfigValue<i32>,
@@ -175,7 +159,6 @@ pub struct LogConfig {
 }
 
 impl LogConfig {
-    /// Resolves the settings of the logs of `topic`.
     pub fn resolve(topic: &str, levels: &ConfigLevels<'_>) -> Result<Self, InvalidConfig> {
         let at = Lookup { topic, levels };
         let segment_bytes = match at.topic_override(ConfigKey::INTERNAL_SEGMENT_BYTES) {
@@ -266,56 +249,43 @@ impl<'a> Lookup<'a> {
 
     /// Looks `key` up in order of precedence. What the running broker has reported wins over all files.
     fn find(&self, key: ConfigKey) -> Found<'a> {
-        self.reported(key)
-            .or_else(|| self.topic_override(key))
-            .or_else(|| self.dynamic(key, Some(self.levels.broker_id?), ConfigSource::Broker))
-            .or_else(|| self.dynamic(key, None, ConfigSource::AllBrokers))
-            .or_else(|| self.in_file(key))
-            .unwrap_or(Found {
-                text: key.default,
-                unit: ConfigUnit::Same,
-                source: ConfigSource::Default,
-                key: key.topic,
-            })
-    }
-
-    fn reported(&self, key: ConfigKey) -> Option<Found<'a>> {
-        let told = self.levels.told?.get(key.topic)?;
-        Some(Found { text: &told.value, unit: ConfigUnit::Same, source: told.source, key: key.topic })
+        if let Some(reported) = self.levels.told.and_then(|reported| reported.get(key.topic)) {
+            return Found::of_topic_key(key, &reported.value, reported.source);
+        }
+        self.topic_override(key)
+            .or_else(|| broker_values(key, *self.levels).next())
+            .unwrap_or(Found::of_topic_key(key, key.default, ConfigSource::Default))
     }
 
     fn topic_override(&self, key: ConfigKey) -> Option<Found<'a>> {
         let named = self.levels.named.and_then(|named| named.get(key.topic));
         let in_image = || self.levels.image?.topic_config(self.topic, key.topic);
-        Some(Found {
-            text: named.map(String::as_str).or_else(in_image)?,
-            unit: ConfigUnit::Same,
-            source: ConfigSource::Topic,
-            key: key.topic,
-        })
-    }
-
-    fn dynamic(&self, key: ConfigKey, broker_id: Option<i32>, source: ConfigSource) -> Option<Found<'a>> {
-        if self.levels.moment == ConfigPhase::Boot {
-            return None;
-        }
-        let (key, unit) = *key.broker.first()?;
-        Some(Found { text: self.levels.image?.broker_config(broker_id, key)?, unit, source, key })
-    }
-
-    fn in_file(&self, key: ConfigKey) -> Option<Found<'a>> {
-        key.broker.iter().find_map(|(key, unit)| {
-            Some(Found {
-                text: self.levels.server_properties.get(*key)?,
-                unit: *unit,
-                source: ConfigSource::Static,
-                key,
-            })
-        })
+        Some(Found::of_topic_key(key, named.map(String::as_str).or_else(in_image)?, ConfigSource::Topic))
     }
 }
 
-impl Found<'_> {
+/// Returns the values that the broker's levels give to a setting, in order of precedence.
+fn broker_values(key: ConfigKey, levels: ConfigLevels<'_>) -> impl Iterator<Item = Found<'_>> {
+    let dynamic = |broker_id, source| {
+        if levels.moment == ConfigPhase::Boot {
+            return None;
+        }
+        let (key, unit) = *key.broker.first()?;
+        Some(Found { text: levels.image?.broker_config(broker_id, key)?, unit, source, key })
+    };
+    let own = levels.broker_id.and_then(|id| dynamic(Some(id), ConfigSource::Broker));
+    let of_all = dynamic(None, ConfigSource::AllBrokers);
+    let in_file = key.broker.iter().filter_map(move |&(key, unit)| {
+        Some(Found { text: levels.server_properties.get(key)?, unit, source: ConfigSource::Static, key })
+    });
+    own.into_iter().chain(of_all).chain(in_file)
+}
+
+impl<'a> Found<'a> {
+    fn of_topic_key(key: ConfigKey, text: &'a str, source: ConfigSource) -> Self {
+        Self { text, unit: ConfigUnit::Same, source, key: key.topic }
+    }
+
     fn parse<T>(
         self,
         parse: impl Fn(&str, ConfigUnit, ConfigSource) -> Option<T>,
@@ -352,11 +322,7 @@ fn retention_ms(text: &str, unit: ConfigUnit, source: ConfigSource) -> Option<i6
 }
 
 fn boolean(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<bool> {
-    match text.to_ascii_lowercase().as_str() {
-        "true" => Some(true),
-        "false" => Some(false),
-        _ => None,
-    }
+    text.to_ascii_lowercase().parse().ok()
 }
 
 fn ratio(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<f64> {
@@ -385,7 +351,6 @@ fn policy(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<CleanupPolicy> {
 pub struct LeveledValue {
     /// The value in the topic key's unit: milliseconds even if the broker key uses hours.
     pub value: String,
-    /// The level that sets the value.
     pub source: ConfigSource,
     pub key: String,
 }
@@ -412,15 +377,15 @@ pub struct SettingsTable {
 impl SettingsTable {
     /// Collects the broker-level settings from `levels`, ignoring its per-topic fields `named` and `told`.
     ///
-    /// `overrides` holds each topic's own values. `told` holds the effective values that the running broker reported
-    /// for each topic.
+    /// `overrides` holds each topic's own values. `reported` holds the effective values that the running broker
+    /// reported for each topic.
     pub fn new(
         levels: &ConfigLevels<'_>,
         overrides: BTreeMap<String, BTreeMap<String, String>>,
-        told: BTreeMap<String, BTreeMap<String, ReportedConfig>>,
+        reported: BTreeMap<String, BTreeMap<String, ReportedConfig>>,
     ) -> Self {
         let base = ConfigKey::ALL.iter().chain(ConfigKey::OTHERS);
-        Self { base: base.filter_map(|key| broker_setting(*key, levels)).collect(), overrides, reported: told }
+        Self { base: base.filter_map(|key| broker_setting(*key, levels)).collect(), overrides, reported }
     }
 
     /// Removes the broker's levels whose values are unknown, and the settings that such a level decides.
@@ -452,8 +417,8 @@ impl SettingsTable {
                 None => settings.push(EffectiveSetting { name: key.clone(), in_force, behind: Vec::new() }),
             }
         }
-        for (key, told) in self.reported.get(topic).into_iter().flatten() {
-            apply_reported(&mut settings, key, told);
+        for (key, reported) in self.reported.get(topic).into_iter().flatten() {
+            apply_reported(&mut settings, key, reported);
         }
         settings.order_by(|a, b| (a.in_force.source, &a.name).cmp(&(b.in_force.source, &b.name)));
         settings
@@ -462,47 +427,30 @@ impl SettingsTable {
 
 /// Makes the value that the broker reported the effective one. Values from files on the same or a higher-precedence
 /// level are outdated, so they are dropped.
-fn apply_reported(settings: &mut Vec<EffectiveSetting>, key: &str, told: &ReportedConfig) {
-    let in_force = LeveledValue { value: told.value.clone(), source: told.source, key: key.to_owned() };
+fn apply_reported(settings: &mut Vec<EffectiveSetting>, key: &str, reported: &ReportedConfig) {
+    let in_force = LeveledValue { value: reported.value.clone(), source: reported.source, key: key.to_owned() };
     let Some(setting) = settings.iter_mut().find(|setting| setting.name == *key) else {
         settings.push(EffectiveSetting { name: key.to_owned(), in_force, behind: Vec::new() });
         return;
     };
-    let is_same = |of: &LeveledValue| (&of.value, of.source) == (&told.value, told.source);
+    let is_same = |of: &LeveledValue| (&of.value, of.source) == (&reported.value, reported.source);
     if is_same(&setting.in_force) {
         // Keep the entry from the files, because it has the key's name on that level.
         return;
     }
     let before = std::mem::replace(&mut setting.in_force, in_force);
     setting.behind.insert(0, before);
-    setting.behind.retain(|of| of.source > told.source);
+    setting.behind.retain(|of| of.source > reported.source);
 }
 
 /// Resolves a setting on the broker levels. Returns `None` if no level sets it and it has no default.
 fn broker_setting(key: ConfigKey, levels: &ConfigLevels<'_>) -> Option<EffectiveSetting> {
-    let mut values = Vec::new();
-    if let Some((name, unit)) = key.broker.first()
-        && levels.moment == ConfigPhase::Running
-    {
-        let dynamic = |id: Option<i32>| levels.image?.broker_config(id, name);
-        let own = levels.broker_id.and_then(|id| dynamic(Some(id)));
-        let found = [(own, ConfigSource::Broker), (dynamic(None), ConfigSource::AllBrokers)];
-        values.extend(found.into_iter().filter_map(|(value, source)| {
-            Some(LeveledValue { value: in_unit(value?, *unit), source, key: (*name).to_owned() })
-        }));
-    }
-    values.extend(key.broker.iter().filter_map(|(name, unit)| {
-        let value = levels.server_properties.get(*name)?;
-        Some(LeveledValue { value: in_unit(value, *unit), source: ConfigSource::Static, key: (*name).to_owned() })
-    }));
-    if !key.default.is_empty() {
-        values.push(LeveledValue {
-            value: key.default.to_owned(),
-            source: ConfigSource::Default,
-            key: key.topic.to_owned(),
-        });
-    }
-    let mut values = values.into_iter();
+    let default = (!key.default.is_empty()).then(|| Found::of_topic_key(key, key.default, ConfigSource::Default));
+    let mut values = broker_values(key, *levels).chain(default).map(|found| LeveledValue {
+        value: in_unit(found.text, found.unit),
+        source: found.source,
+        key: found.key.to_owned(),
+    });
     Some(EffectiveSetting { name: key.topic.to_owned(), in_force: values.next()?, behind: values.collect() })
 }
 

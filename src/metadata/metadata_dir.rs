@@ -12,7 +12,6 @@ use crate::metadata::fold::{FoldError, FoldFinding, ImageFold};
 use crate::metadata::image::MetadataImage;
 use crate::terms::{Offset, Uuid, limits};
 
-/// The number of bytes per read.
 pub(super) const WINDOW: usize = 4 << 20;
 
 /// The result of replaying `__cluster_metadata-0`.
@@ -30,26 +29,14 @@ pub struct FoldedDir {
     pub findings_left_out: u64,
     /// The voters of a dynamic quorum, or `None` for a static one.
     pub voters: Option<Vec<Voter>>,
-    /// The `kraft.version`. `None` if no record sets it, which means 0.
-    pub kraft_version: Option<i16>,
     /// The damaged or incomplete snapshots that were skipped, and the segment at which the replay stopped.
     pub given_up: Vec<(String, FoldError)>,
 }
 
 impl FoldedDir {
     pub(super) fn of(fold: ImageFold, snapshot: Option<String>, given_up: Vec<(String, FoldError)>) -> Self {
-        let (findings, findings_left_out) = fold.findings();
-        let (voters, kraft_version) = fold.quorum();
-        Self {
-            snapshot,
-            findings: findings.to_vec(),
-            findings_left_out,
-            deleted_topics: fold.deleted_topics().clone(),
-            voters: voters.map(<[Voter]>::to_vec),
-            kraft_version,
-            given_up,
-            image: fold.finish(),
-        }
+        let ImageFold { image, deleted_topics, findings, findings_left_out, voters, .. } = fold;
+        Self { image, snapshot, deleted_topics, findings, findings_left_out, voters, given_up }
     }
 }
 
@@ -62,10 +49,8 @@ pub fn fold_dir<E>(
     high_watermark: Option<Offset>,
     read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
 ) -> Result<Option<FoldedDir>, E> {
-    let Some(whole) = fold_files(names, high_watermark, read)? else {
-        return Ok(None);
-    };
-    Ok(Some(FoldedDir::of(whole.fold, whole.snapshot, whole.given_up)))
+    let whole = fold_files(names, high_watermark, read)?;
+    Ok(whole.map(|whole| FoldedDir::of(whole.fold, whole.snapshot, whole.given_up)))
 }
 
 /// A fold with the position at which it can continue.

@@ -91,8 +91,7 @@ pub(crate) fn misplaced_broker_keys(
     server_properties: &BTreeMap<String, String>,
 ) -> Vec<String> {
     let mut wrong = Vec::new();
-    let in_file = server_properties.keys().map(String::as_str);
-    for key in in_file {
+    for key in server_properties.keys() {
         if let Some(of) = broker_synonym(key) {
             wrong.push(format!("server.properties: {key} is a topic setting and has no effect there: {of}"));
         }

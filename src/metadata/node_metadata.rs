@@ -25,19 +25,16 @@ pub(crate) struct NodeMetadata {
     pub bootstrap: Option<Bootstrap>,
 }
 
-/// The source of the voter list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum VotersSource {
     /// Control records in the metadata log of a dynamic quorum (KIP-853).
     Records,
     /// A `quorum-state` file of version 0.
     QuorumState,
-    /// The voters are listed in `controller.quorum.voters`.
     Config,
 }
 
 impl VotersSource {
-    /// Returns the name of the source, for display.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Records => "the metadata log",
@@ -57,7 +54,6 @@ pub struct Bootstrap {
 }
 
 impl Bootstrap {
-    /// Parses the contents of the bootstrap file at `file`.
     pub fn parse(file: &str, bytes: &[u8]) -> Self {
         let mut fold = ImageFold::new();
         let read = |position: u64, count: usize| -> Result<Vec<u8>, Infallible> {
@@ -76,10 +72,8 @@ impl Bootstrap {
     }
 }
 
-/// Returns the features of an image.
 pub(crate) fn features(image: &MetadataImage) -> BTreeMap<String, i16> {
-    let features = image.features();
-    features.map(|(name, level)| (name.to_owned(), level)).collect()
+    image.features().map(|(name, level)| (name.to_owned(), level)).collect()
 }
 
 #[cfg(test)]

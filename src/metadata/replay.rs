@@ -52,7 +52,6 @@ pub(super) enum ReplayEvent {
     Limit(NewLimit),
     /// The record allocates the producer ids below this one.
     NextProducerId(i64),
-    /// Kafka cannot apply the record.
     Fault(ReplayFault),
 }
 
@@ -74,21 +73,16 @@ impl ReplayTrace {
         self.events.push((offset, ReplayEvent::Fault(fault)));
     }
 
-    /// Checks a control record.
     pub(super) fn control(&mut self, offset: Offset, kind: Option<ControlType>, value: &[u8]) {
-        match (kind, decode_kraft_version(value)) {
-            (Some(ControlType::KRaftVersion), Ok(level)) => {
-                let name = KRAFT_VERSION.to_owned();
-                self.events.push((offset, ReplayEvent::Feature { name, level }));
+        match kind {
+            Some(ControlType::KRaftVersion) if let Ok(level) = decode_kraft_version(value) => {
+                self.events.push((offset, ReplayEvent::Feature { name: KRAFT_VERSION.to_owned(), level }));
             }
-            (
-                Some(
-                    ControlType::LeaderChange
-                    | ControlType::SnapshotHeader
-                    | ControlType::SnapshotFooter
-                    | ControlType::KRaftVoters,
-                ),
-                _,
+            Some(
+                ControlType::LeaderChange
+                | ControlType::SnapshotHeader
+                | ControlType::SnapshotFooter
+                | ControlType::KRaftVoters,
             ) => {}
             _ => self.fault(offset, ReplayFault::Malformed),
         }
@@ -130,9 +124,7 @@ impl ReplayTrace {
     pub(super) fn before_apply(&mut self, offset: Offset, record: &MetadataRecord, image: &MetadataImage) {
         match record {
             MetadataRecord::FeatureLevel { name, level } => {
-                let name = name.clone();
-                let level = *level;
-                self.events.push((offset, ReplayEvent::Feature { name, level }));
+                self.events.push((offset, ReplayEvent::Feature { name: name.clone(), level: *level }));
             }
             MetadataRecord::Topic { name, .. } if image.topic(name).is_some() => {
                 self.events.push((offset, ReplayEvent::Duplicate(name.clone())));

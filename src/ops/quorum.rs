@@ -179,7 +179,6 @@ fn log_sample(dir: &Path, image: &MetadataImage) -> MetadataLogSample {
     }
 }
 
-/// What the voters have answered.
 #[derive(Debug)]
 pub(crate) struct VoterAnswers {
     pub(crate) leader_view: Result<Quorum, NoLeaderView>,

@@ -103,13 +103,10 @@ impl HostVote {
     }
 }
 
-/// A host that is down.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DownHost {
     pub host: String,
-    /// Its broker's id.
     pub node_id: i32,
-    /// The end of each of its logs.
     pub ends: Vec<ReplicaEnd>,
     /// Its part in the quorum; `None` where it has no metadata log.
     pub vote: Option<HostVote>,
@@ -145,6 +142,14 @@ pub(crate) struct NewestLog {
     pub behind: Vec<LaggingReplica>,
     /// The brokers in the ISR whose status was not in the input.
     pub not_told: Vec<i32>,
+}
+
+impl NewestLog {
+    /// Returns the records that `broker` lacks if it may lead, and else 0. An older epoch counts as one record.
+    fn lacked_by_candidate(&self, broker: i32) -> u64 {
+        let candidates = self.behind.iter().filter(|replica| replica.broker == broker && replica.may_lead);
+        candidates.map(|replica| replica.records.max(1)).sum()
+    }
 }
 
 /// Whether the controllers can elect a leader.
@@ -209,7 +214,6 @@ pub(crate) struct StartupSlot {
     pub endangers: Vec<String>,
 }
 
-/// The cold start plan of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ColdStartPlan {
     /// Every partition, by name.
@@ -218,7 +222,6 @@ pub(crate) struct ColdStartPlan {
     pub quorum: Option<QuorumOutlook>,
     /// What must be repaired before any node starts.
     pub metadata_gap: Option<MetadataGap>,
-    /// The brokers in startup order.
     pub order: Vec<StartupSlot>,
 }
 
@@ -244,9 +247,7 @@ pub(crate) fn plan_cold_start(hosts: &[DownHost]) -> ColdStartPlan {
 /// A broker creates a directory only for a committed record, and Raft elects only a log that has all those. So a
 /// difference shows that voters have lost records, and never that one of them lags.
 fn metadata_gap(hosts: &BTreeMap<i32, &DownHost>, quorum: Option<&QuorumOutlook>) -> Option<MetadataGap> {
-    let mut logs: Vec<(i32, &HostVote)> =
-        hosts.iter().filter_map(|(id, host)| Some((*id, host.vote.as_ref()?))).collect();
-    logs.order_by_key(|(id, log)| (std::cmp::Reverse(log.age()), *id));
+    let logs = votes_newest_first(hosts);
     let voters: Vec<i32> = match quorum {
         Some(quorum) => quorum.voters.clone(),
         // The lost logs of a dynamic quorum were the only list of its voters.
@@ -354,12 +355,18 @@ fn newest(
     })
 }
 
+/// Returns each host's id and state in the quorum, the one with the newest metadata log first.
+fn votes_newest_first<'a>(hosts: &BTreeMap<i32, &'a DownHost>) -> Vec<(i32, &'a HostVote)> {
+    let mut votes: Vec<_> = hosts.iter().filter_map(|(id, host)| Some((*id, host.vote.as_ref()?))).collect();
+    votes.order_by_key(|(id, vote)| (std::cmp::Reverse(vote.age()), *id));
+    votes
+}
+
 fn quorum(hosts: &BTreeMap<i32, &DownHost>) -> Option<QuorumOutlook> {
-    let votes = hosts.iter();
-    let votes = votes.filter_map(|(id, host)| Some((*id, host.vote.as_ref()?)));
-    let (_, newest) = votes.clone().filter(|(_, vote)| !vote.voters.is_empty()).max_by_key(|(_, vote)| vote.age())?;
-    let mut present: Vec<(i32, &HostVote)> = votes.filter(|(id, _)| newest.voters.contains(id)).collect();
-    present.order_by_key(|(id, vote)| (std::cmp::Reverse(vote.age()), *id));
+    let votes = hosts.values().filter_map(|host| host.vote.as_ref());
+    let newest = votes.filter(|vote| !vote.voters.is_empty()).max_by_key(|vote| vote.age())?;
+    let mut present = votes_newest_first(hosts);
+    present.retain(|(id, _)| newest.voters.contains(id));
     let needed = newest.voters.len() / 2 + 1;
     let best = present.first().map(|(_, vote)| vote.age());
     let (newest_epoch, newest_end) = best.unwrap_or(newest.age());
@@ -387,46 +394,28 @@ fn order(
         let mut voters = quorum.iter().flat_map(|quorum| &quorum.present);
         voters.position(|voter| *voter == id).unwrap_or(usize::MAX)
     };
-    while !waiting.is_empty() {
-        let danger = |id: i32| {
-            let all = partitions.iter();
-            let mine = all.filter(|of| is_endangered(of, id, &waiting));
-            mine.flat_map(|of| &of.behind)
-                .filter(|behind| behind.broker == id)
-                .map(|behind| behind.records.max(1))
-                .sum::<u64>()
+    let lacks = |id: i32| partitions.iter().map(|log| log.lacked_by_candidate(id)).sum::<u64>();
+    loop {
+        // The partitions that a broker may lead if it starts now, while their newest log is only on waiting brokers.
+        let endangered = |id: i32| {
+            let is_waiting = |log: &&NewestLog| log.newest_on.iter().all(|newest| waiting.contains(newest));
+            partitions.iter().filter(move |log| log.lacked_by_candidate(id) > 0).filter(is_waiting)
         };
-        let lacks = |id: i32| {
-            let behind = partitions.iter().flat_map(|of| &of.behind);
-            let mine = behind.filter(|behind| behind.broker == id && behind.may_lead);
-            mine.map(|behind| behind.records.max(1)).sum::<u64>()
+        let danger = |id: i32| endangered(id).map(|log| log.lacked_by_candidate(id)).sum::<u64>();
+        let Some(next) = waiting.iter().copied().min_by_key(|id| (danger(*id), lacks(*id), rank(*id), *id)) else {
+            return places;
         };
-        let next = waiting.iter().copied();
-        let Some(next) = next.min_by_key(|id| (danger(*id), lacks(*id), rank(*id), *id)) else {
-            break;
-        };
-        let endangers = partitions.iter();
-        let endangers = endangers.filter(|of| is_endangered(of, next, &waiting));
-        let count = |wanted: &dyn Fn(&NewestLog) -> bool| partitions.iter().filter(|of| wanted(of)).count() as u64;
+        let is_behind = |log: &&NewestLog| log.behind.iter().any(|replica| replica.broker == next);
         places.push(StartupSlot {
             broker: next,
-            host: hosts.get(&next).map_or_else(String::new, |host| host.host.clone()),
+            host: hosts.get(&next).map_or_default(|host| host.host.clone()),
             is_voter: rank(next) != usize::MAX,
-            newest_of: count(&|of| of.newest_on.contains(&next)),
-            behind_in: count(&|of| of.behind.iter().any(|behind| behind.broker == next)),
-            endangers: endangers.map(|of| format!("{}-{}", of.topic, of.partition)).collect(),
+            newest_of: partitions.iter().filter(|log| log.newest_on.contains(&next)).count() as u64,
+            behind_in: partitions.iter().filter(is_behind).count() as u64,
+            endangers: endangered(next).map(|log| format!("{}-{}", log.topic, log.partition)).collect(),
         });
         waiting.remove(&next);
     }
-    places
-}
-
-/// Returns whether broker `id`, if it starts now, may lead a partition whose newest log is only on brokers that are
-/// still waiting.
-fn is_endangered(of: &NewestLog, id: i32, waiting: &BTreeSet<i32>) -> bool {
-    let mut behind = of.behind.iter();
-    let lacks = behind.any(|behind| behind.broker == id && behind.may_lead);
-    lacks && of.newest_on.iter().all(|newest| waiting.contains(newest))
 }
 
 /// How a cold start keeps the newest logs.

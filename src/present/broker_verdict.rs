@@ -23,7 +23,6 @@ use crate::terms::CommandLine;
 
 const NOT_LOADING: &str = "Kafka has not begun to load its partitions.";
 
-/// Returns the verdict of a report and its reason.
 pub(crate) fn start_headline(report: &HostReport) -> String {
     let assessment = &report.assessment;
     let mut statements = start_statements(assessment, &report.loss).into_iter();
@@ -182,10 +181,8 @@ pub(crate) fn disk_damage_text(known: &DiskDamage) -> String {
 
 /// Describes the first damaged place of a host, and counts the `more` others.
 fn damage_text(partition: &str, damage: Damage, more: usize) -> String {
-    let others = match more as u64 {
-        0 => String::new(),
-        more => format!(" (and {})", plural(more, "more place", "more places")),
-    };
+    let places = plural(more as u64, "more place", "more places");
+    let others = if more == 0 { String::new() } else { format!(" (and {places})") };
     format!("{partition} is damaged at {}{others}", damage.offsets_text())
 }
 
@@ -399,11 +396,8 @@ fn cause_details(cause: &HealthCause) -> Vec<String> {
 pub(crate) fn state_text(state: WorstPartitions) -> String {
     match state {
         WorstPartitions::Leaderless(count) => {
-            format!(
-                "{} no leader, so all writes to {} fail.",
-                plural(count, "partition has", "partitions have"),
-                if count == 1 { "it" } else { "them" }
-            )
+            let them = if count == 1 { "it" } else { "them" };
+            format!("{} no leader, so all writes to {them} fail.", plural(count, "partition has", "partitions have"))
         }
         WorstPartitions::BelowMinIsr(count) => {
             format!("{} below min.insync.replicas, so writes with acks=all fail.", partitions_are(count))

@@ -14,7 +14,6 @@ use crate::terms::{CommandLine, GlobalOptions, Offset, Placeholder, Timestamp};
 /// The headings of [`member_cells`].
 pub(crate) const MEMBER_COLUMNS: [&str; 6] = ["NODE", "ROLE", "STATE", "LAG", "LAST FETCH", "ADDRESS"];
 
-/// Returns the statement of a verdict.
 pub(crate) fn cause_text(cause: &QuorumCause) -> String {
     match cause {
         QuorumCause::Awaited => "The controller is running. Checking its quorum and its volume.".to_owned(),

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use jiff::tz::TimeZone;
 
+use crate::format::quantity::short_list;
 use super::text::{self, plural};
 use crate::metadata::NodeMetadata;
 use crate::metadata::secrets::shown_config;
@@ -40,13 +41,10 @@ pub(crate) fn lines(metadata: &NodeMetadata) -> Vec<String> {
             format!("{leader} in epoch {}{voted}", state.leader_epoch)
         }
     };
-    let voters = metadata.voters.as_ref().map_or_else(
-        || "unknown".to_owned(),
-        |(ids, source)| {
-            let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-            format!("{} (from {})", ids.join(", "), source.label())
-        },
-    );
+    let voters = match &metadata.voters {
+        Some((ids, source)) => format!("{} (from {})", short_list(ids, usize::MAX), source.label()),
+        None => "unknown".to_owned(),
+    };
     let formatted = match &metadata.bootstrap {
         None => "unknown features (no bootstrap.checkpoint)".to_owned(),
         Some(bootstrap) => match &bootstrap.features {
@@ -185,8 +183,7 @@ fn step_without_backup(node: &LocalNode, advice: RecommendedRepair) -> Option<(&
 }
 
 pub(crate) fn ids_text(ids: &[i32]) -> String {
-    let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-    if ids.is_empty() { "none".to_owned() } else { ids.join(", ") }
+    if ids.is_empty() { "none".to_owned() } else { short_list(ids, usize::MAX) }
 }
 
 /// Returns configs for display, without their secrets.

@@ -15,9 +15,7 @@ use crate::format::harmless::may_hold_secret;
 use crate::format::properties::Properties;
 use crate::plan::RecoveryConfig;
 
-/// Kafka's default for `log.dir`.
 const DEFAULT_LOG_DIR: &str = "/tmp/kafka-logs";
-/// Kafka's default for `producer.id.expiration.ms`.
 const DEFAULT_PRODUCER_ID_EXPIRATION_MS: i64 = 86_400_000;
 
 /// What a broker's config providers can read.
@@ -27,7 +25,6 @@ pub(crate) struct ProviderEnvironment<'a> {
     pub(crate) on_host: OnHost<'a>,
 }
 
-/// A broker's static configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BrokerConfig {
     /// The path of `server.properties`, or `None` if only log dirs were given.
@@ -42,9 +39,7 @@ pub(crate) struct BrokerConfig {
     pub process_roles: Option<String>,
     /// The broker's defaults for its logs.
     pub log_config: RecoveryConfig,
-    /// The broker's `producer.id.expiration.ms`.
     pub producer_id_expiration_ms: Sourced<i64>,
-    /// `num.recovery.threads.per.data.dir`, if it is set.
     pub recovery_threads: Option<Sourced<i32>>,
     /// `cordoned.log.dirs` (4.3), a list or `*`.
     pub cordoned_log_dirs: Option<String>,
@@ -66,14 +61,8 @@ impl BrokerConfig {
         cwd: &Path,
         environment: &ProviderEnvironment<'_>,
     ) -> Result<Self, SettingsError> {
-        Self::of_values(&Values {
-            path,
-            file: &decode_properties(path, &read_existing(path)?)?,
-            overrides,
-            cwd,
-            environment,
-            is_lenient: false,
-        })
+        let file = &decode_properties(path, &read_existing(path)?)?;
+        Self::of_values(&Values { path, file, overrides, cwd, environment, is_lenient: false })
     }
 
     /// Reads like [`BrokerConfig::read_in`], but a value that Kafka rejects counts as not set.
@@ -86,17 +75,10 @@ impl BrokerConfig {
         cwd: &Path,
         environment: &ProviderEnvironment<'_>,
     ) -> Result<Self, SettingsError> {
-        Self::of_values(&Values {
-            path,
-            file: &parse_leniently(&read_existing(path)?).0,
-            overrides,
-            cwd,
-            environment,
-            is_lenient: true,
-        })
+        let file = &parse_leniently(&read_existing(path)?).0;
+        Self::of_values(&Values { path, file, overrides, cwd, environment, is_lenient: true })
     }
 
-    /// Returns the value of `key`, if it is set.
     pub(crate) fn setting(&self, key: &str) -> Option<&str> {
         self.properties.get(key).map(String::as_str)
     }
@@ -107,17 +89,14 @@ impl BrokerConfig {
         entries.map(str::trim).filter(|entry| !entry.is_empty()).collect()
     }
 
-    /// Checks whether `key` is set to `true`.
     pub(crate) fn is_enabled(&self, key: &str) -> bool {
         self.setting(key).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     }
 
-    /// Returns the configured node id.
     pub(crate) fn id(&self) -> Option<i32> {
         self.node_id.as_ref().map(|id| id.value)
     }
 
-    /// Returns the log dir that holds the metadata log.
     pub(crate) fn metadata_dir(&self) -> Option<&PathBuf> {
         self.metadata_log_dir.as_ref().map(|dir| &dir.value)
     }
@@ -199,7 +178,6 @@ impl BrokerConfig {
     }
 }
 
-/// Returns Kafka's default expiry of idle producers.
 fn default_expiration() -> Sourced<i64> {
     Sourced::new(DEFAULT_PRODUCER_ID_EXPIRATION_MS, SettingSource::Default)
 }
@@ -214,7 +192,6 @@ pub(super) fn trim(text: &str) -> &str {
     text.trim_matches(|character| character <= ' ')
 }
 
-/// The values of one configuration.
 struct Values<'a> {
     path: &'a Path,
     file: &'a Properties,
@@ -244,11 +221,14 @@ impl Values<'_> {
         Ok(trim(&resolved).to_owned())
     }
 
-    /// Builds the error for an invalid value. It never shows a value from a config provider.
+    /// Builds the error for an invalid value. It never shows a secret, or a value from a config provider.
     fn invalid(&self, key: &str, text: Sourced<String>, cause: String) -> SettingsError {
         let written = self.written(key).unwrap_or(text);
-        let unresolved = self.resolve(key, &written).err();
-        unresolved.unwrap_or_else(|| invalid_value(key, written, cause))
+        if let Err(unresolved) = self.resolve(key, &written) {
+            return unresolved;
+        }
+        let value = if may_hold_secret(&written.value) { "[hidden]".to_owned() } else { visible(&written.value) };
+        SettingsError::Value { key: key.to_owned(), value, origin: Box::new(written.source), cause }
     }
 
     /// Returns the trimmed value of `key` with its placeholders.
@@ -264,10 +244,8 @@ impl Values<'_> {
 
     /// Returns all values by key, trimmed.
     fn all(&self) -> BTreeMap<String, String> {
-        let file = self.file.entries.iter();
-        let file = file.map(|entry| (entry.key.as_str(), entry.value.as_str()));
-        let overrides = self.overrides.iter();
-        let overrides = overrides.map(|(key, value)| (key.as_str(), value.as_str()));
+        let file = self.file.entries.iter().map(|entry| (entry.key.as_str(), entry.value.as_str()));
+        let overrides = self.overrides.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         file.chain(overrides)
             .map(|(key, value)| {
                 let is_indirect = value.contains("${") && !may_hold_secret(key);
@@ -314,16 +292,6 @@ impl Values<'_> {
             _ if self.is_lenient => Ok(None),
             _ => Err(self.invalid(key, text, "expected true or false".to_owned())),
         }
-    }
-}
-
-/// Builds the error for an invalid value, and hides the value if it may contain a secret.
-fn invalid_value(key: &str, text: Sourced<String>, cause: String) -> SettingsError {
-    SettingsError::Value {
-        key: key.to_owned(),
-        value: if may_hold_secret(&text.value) { "[hidden]".to_owned() } else { visible(&text.value) },
-        origin: Box::new(text.source),
-        cause,
     }
 }
 

@@ -71,7 +71,6 @@ pub(crate) fn is_requested() -> bool {
     IS_REQUESTED.load(Ordering::Relaxed)
 }
 
-/// Returns the `broker.login` setting.
 pub(crate) fn is_remembered() -> bool {
     // Unit tests must not depend on the settings of the machine.
     static IS_ON: LazyLock<bool> = LazyLock::new(|| !cfg!(test) && super::session::is_on("broker.login"));

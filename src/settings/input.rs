@@ -64,10 +64,6 @@ fn invalid(error: TextError) -> io::Error {
 }
 
 /// Reads a properties file. Returns `None` if it does not exist.
-///
-/// # Errors
-///
-/// Fails if the file is unreadable, too large or invalid.
 pub(super) fn read_properties(path: &Path) -> Result<Option<Properties>, SettingsError> {
     let bytes = read_bytes(path)?;
     bytes.map(|bytes| decode_properties(path, &bytes)).transpose()

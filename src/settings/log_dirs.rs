@@ -32,6 +32,7 @@ pub(crate) struct CheckedLogDirs {
 pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
     let mut checked = CheckedLogDirs { usable: Vec::new(), broken: Vec::new() };
     let mut seen: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
+    let origin = || log_dirs.source.clone();
     for dir in &log_dirs.value {
         let real = match check_one(dir, log_dirs) {
             Ok(real) => real,
@@ -42,11 +43,7 @@ pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<Checked
             }
         };
         if let Some(first) = seen.get(&real) {
-            return Err(SettingsError::LogDirTwice {
-                first: first.clone(),
-                second: dir.clone(),
-                origin: log_dirs.source.clone(),
-            });
+            return Err(SettingsError::LogDirTwice { first: first.clone(), second: dir.clone(), origin: origin() });
         }
         let nested = |(other, name): (&PathBuf, &PathBuf)| {
             if real.starts_with(other) {
@@ -58,23 +55,19 @@ pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<Checked
             }
         };
         if let Some((inner, outer)) = seen.iter().find_map(nested) {
-            return Err(SettingsError::LogDirNested { inner, outer, origin: log_dirs.source.clone() });
+            return Err(SettingsError::LogDirNested { inner, outer, origin: origin() });
         }
         seen.insert(real, dir.clone());
         let inside = log_dirs_inside(dir);
         if inside.is_empty() {
             checked.usable.push(dir.clone());
         } else {
-            checked.broken.push(SettingsError::LogDirInSubfolder {
-                path: dir.clone(),
-                inside,
-                origin: log_dirs.source.clone(),
-            });
+            checked.broken.push(SettingsError::LogDirInSubfolder { path: dir.clone(), inside, origin: origin() });
         }
     }
     // `BrokerConfig::read_leniently_in` gives an empty list the source `Default`. `broker_check` reports that case.
     if log_dirs.value.is_empty() && log_dirs.source != SettingSource::Default {
-        return Err(SettingsError::NoLogDir { origin: log_dirs.source.clone() });
+        return Err(SettingsError::NoLogDir { origin: origin() });
     }
     Ok(checked)
 }
@@ -143,20 +136,10 @@ fn subdirs(dir: &Path) -> Vec<PathBuf> {
 /// Returns whether `dir` looks like a partition directory: its name ends in a number, and it has segments but no
 /// `meta.properties`.
 fn is_partition_dir(dir: &Path) -> bool {
-    let named = dir
-        .file_name()
-        .and_then(|name| name.to_str())
-        .and_then(|name| name.rsplit_once('-'))
-        .is_some_and(|(_, number)| number.parse::<u32>().is_ok());
-    named
-        && !dir.join(META_PROPERTIES).exists()
-        && fs::read_dir(dir).is_ok_and(|entries| {
-            entries.filter_map(Result::ok).any(|entry| {
-                let name = entry.file_name();
-                let name = name.as_encoded_bytes();
-                name.len() == 24 && name.ends_with(b".log")
-            })
-        })
+    let number = dir.file_name().and_then(|name| name.to_str()?.rsplit_once('-')?.1.parse::<u32>().ok());
+    let is_segment = |name: &[u8]| name.len() == 24 && name.ends_with(b".log");
+    let has_segment = |entries: fs::ReadDir| entries.flatten().any(|file| is_segment(file.file_name().as_encoded_bytes()));
+    number.is_some() && !dir.join(META_PROPERTIES).exists() && fs::read_dir(dir).is_ok_and(has_segment)
 }
 
 #[cfg(test)]

@@ -106,7 +106,6 @@ fn read_error(path: &Path, error: &io::Error) -> String {
     format!("{} cannot be read: {error}", path.display())
 }
 
-/// Adds the rules of one file to `policy`.
 fn add(policy: &mut Policy, path: &Path, text: &str) -> Result<(), String> {
     let line = |at: usize| text.get(..at).map_or(1, |before| before.matches('\n').count() + 1);
     let file: PolicyFile = toml::from_str(text).map_err(|error| {

@@ -12,7 +12,6 @@ const DIRECTORY: &str = "org.apache.kafka.common.config.provider.DirectoryConfig
 const ENVIRONMENT: [&str; 2] =
     ["org.apache.kafka.common.config.provider.EnvVarConfigProvider", "io.strimzi.kafka.EnvVarConfigProvider"];
 
-/// The reason why a placeholder has no value.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PlaceholderError {
     #[error("is not declared. List it in config.providers, and set its class")]
@@ -39,7 +38,6 @@ type ReadFile<'a> = &'a dyn Fn(&Path) -> Result<Option<Vec<u8>>, PlaceholderErro
 pub(super) struct Providers<'a> {
     /// Returns another setting of the configuration.
     pub(super) setting: &'a dyn Fn(&str) -> Option<String>,
-    /// Returns a variable of the environment.
     pub(super) variable: &'a dyn Fn(&str) -> Option<String>,
     /// The directory that relative paths start from, if it is known.
     pub(super) cwd: Option<&'a Path>,
@@ -114,14 +112,10 @@ impl Providers<'_> {
             return Err(PlaceholderError::OutOfReach(cause));
         }
         let path = match self.cwd {
-            _ if written.is_empty() => {
-                return Err(PlaceholderError::OutOfReach("needs PATH:KEY".to_owned()));
-            }
+            _ if written.is_empty() => return Err(PlaceholderError::OutOfReach("needs PATH:KEY".to_owned())),
             _ if path.is_absolute() => path.to_owned(),
             Some(cwd) => cwd.join(path),
-            None => {
-                return Err(PlaceholderError::OutOfReach(format!("has the relative path {written}")));
-            }
+            None => return Err(PlaceholderError::OutOfReach(format!("has the relative path {written}"))),
         };
         let found = if class == FILE {
             let bytes = (self.read)(&path)?.ok_or_else(|| PlaceholderError::MissingFile(written.to_owned()))?;
@@ -181,9 +175,7 @@ pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, PlaceholderError> {
     } else {
         match read_existing(path) {
             Ok(bytes) => return Ok(Some(bytes)),
-            Err(SettingsError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => {
-                return Ok(None);
-            }
+            Err(SettingsError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => return Ok(None),
             Err(SettingsError::Read { source, .. }) => source.to_string(),
             Err(error) => error.to_string(),
         }

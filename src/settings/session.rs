@@ -16,7 +16,6 @@ use crate::format::properties::Property;
 use crate::plan::{Policy, Rule};
 use crate::terms::KafkaVersion;
 
-/// The path of the host-wide settings file.
 pub(crate) const SYSTEM_FILE: &str = "/etc/krescue/krescue.properties";
 
 /// The built-in defaults, which are also the documentation of the keys.
@@ -25,19 +24,12 @@ const DEFAULTS: &str = include_str!("../../assets/default-settings.properties");
 /// The settings given on the command line. An option that is absent is `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct SettingFlags {
-    /// The value of `--config`.
     pub config: Option<PathBuf>,
-    /// The value of `--log-dirs`.
     pub log_dirs: Option<Vec<PathBuf>>,
-    /// The value of `--kafka-version`.
     pub kafka_version: Option<KafkaVersion>,
-    /// The value of `--topic-config`.
     pub topic_config: Option<PathBuf>,
-    /// The value of `--state-dir`.
     pub state_dir: Option<PathBuf>,
-    /// The value of `--quarantine`.
     pub quarantine: Option<QuarantineSetting>,
-    /// The value of `--threads`.
     pub threads: Option<NonZeroUsize>,
     /// `--rate`, in bytes per second.
     pub rate: Option<u64>,
@@ -45,12 +37,9 @@ pub(crate) struct SettingFlags {
     pub switches: Vec<&'static str>,
 }
 
-/// The place where truncated and deleted data is saved.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum QuarantineSetting {
-    /// No copy is kept.
     None,
-    /// Copies are kept in this directory.
     Dir(PathBuf),
 }
 
@@ -91,7 +80,6 @@ pub(crate) struct Settings {
     pub allow_write: Sourced<bool>,
     /// The theme's name or file.
     pub theme: Sourced<String>,
-    /// Whether only ASCII is shown.
     pub ascii: Sourced<bool>,
     /// Whether the dashboard takes the mouse from the terminal.
     pub mouse: bool,
@@ -123,9 +111,7 @@ impl Settings {
         layers.add_file(system_file)?;
         layers.add_env(&env);
         let switched = |name: &'static str, fallback: Sourced<bool>| {
-            let is_on = flags.switches.contains(&name);
-            let flag = is_on.then(|| Sourced::new(true, SettingSource::Flag { name }));
-            flag.unwrap_or(fallback)
+            if flags.switches.contains(&name) { Sourced::new(true, SettingSource::Flag { name }) } else { fallback }
         };
         let read_only = match layers.any_true("read.only")? {
             Some(source) => Sourced::new(true, source),
@@ -267,18 +253,13 @@ fn ascii_locale(env: &BTreeMap<OsString, OsString>) -> Sourced<bool> {
 struct Layers(Vec<BTreeMap<String, Sourced<String>>>);
 
 impl Layers {
-    /// Returns the built-in defaults alone.
     fn defaults() -> Result<Self, SettingsError> {
         let path = Path::new("default-settings.properties");
-        let values = super::decode_properties(path, DEFAULTS.as_bytes())?
-            .entries
-            .into_iter()
-            .map(|entry| (entry.key, Sourced::new(entry.value, SettingSource::Default)))
-            .collect();
-        Ok(Self(vec![values]))
+        let entries = super::decode_properties(path, DEFAULTS.as_bytes())?.entries.into_iter();
+        let values = entries.map(|entry| (entry.key, Sourced::new(entry.value, SettingSource::Default)));
+        Ok(Self(vec![values.collect()]))
     }
 
-    /// Returns all valid keys.
     fn keys(&self) -> impl Iterator<Item = &String> {
         self.0.first().into_iter().flat_map(BTreeMap::keys)
     }
@@ -307,26 +288,20 @@ impl Layers {
 
     /// Adds the `KRESCUE_*` variables. Variables that match no key are ignored.
     fn add_env(&mut self, env: &BTreeMap<OsString, OsString>) {
-        let values = self
-            .keys()
-            .filter_map(|key| {
-                let name = format!("KRESCUE_{}", key.replace('.', "_").to_uppercase());
-                let value = env.get(&OsString::from(&name))?.to_str()?.to_owned();
-                Some((key.clone(), Sourced::new(value, SettingSource::Env { name })))
-            })
-            .collect();
+        let variable = |key: &String| {
+            let name = format!("KRESCUE_{}", key.replace('.', "_").to_uppercase());
+            let value = env.get(&OsString::from(&name))?.to_str()?.to_owned();
+            Some((key.clone(), Sourced::new(value, SettingSource::Env { name })))
+        };
+        let values = self.keys().filter_map(variable).collect();
         self.0.push(values);
     }
 
     /// Returns the non-empty value of `key` with the highest precedence.
     fn text(&self, key: &str) -> Option<Sourced<String>> {
-        self.0
-            .iter()
-            .rev()
-            .filter_map(|layer| layer.get(key))
-            .find(|found| !found.value.trim().is_empty())
-            .cloned()
-            .map(|found| found.map(|text| text.trim().to_owned()))
+        let mut values = self.0.iter().rev().filter_map(|layer| layer.get(key));
+        let found = values.find(|found| !found.value.trim().is_empty())?;
+        Some(Sourced::new(found.value.trim().to_owned(), found.source.clone()))
     }
 
     /// Parses the effective value of `key`, if it has one.
@@ -335,10 +310,7 @@ impl Layers {
         key: &str,
         parse: impl Fn(&str) -> Result<T, String>,
     ) -> Result<Option<Sourced<T>>, SettingsError> {
-        let Some(text) = self.text(key) else {
-            return Ok(None);
-        };
-        parse_value(key, &text, parse).map(Some)
+        self.text(key).map(|text| parse_value(key, &text, parse)).transpose()
     }
 
     /// Parses the effective value of a `key` that has a default.
@@ -349,10 +321,7 @@ impl Layers {
 
     /// Returns the source of the lowest layer in which `key` is true.
     fn any_true(&self, key: &str) -> Result<Option<SettingSource>, SettingsError> {
-        for layer in &self.0 {
-            let Some(text) = layer.get(key) else {
-                continue;
-            };
+        for text in self.0.iter().filter_map(|layer| layer.get(key)) {
             if !text.value.trim().is_empty() && parse_value(key, text, parse_bool)?.value {
                 return Ok(Some(text.source.clone()));
             }

@@ -41,22 +41,13 @@ pub(crate) fn is_writable(dir: &Path) -> bool {
 }
 
 /// Rejects a state dir inside a log dir, because Kafka does not start with an unknown directory there.
-///
-/// # Errors
-///
-/// Returns [`SettingsError::StateInLogDir`].
 pub(crate) fn check_state_dir(state: &Sourced<PathBuf>, log_dirs: &[PathBuf]) -> Result<(), SettingsError> {
     let resolved = resolve(&state.value);
-    for log_dir in log_dirs {
-        if resolved.starts_with(resolve(log_dir)) {
-            return Err(SettingsError::StateInLogDir {
-                state: state.value.clone(),
-                log_dir: log_dir.clone(),
-                origin: state.source.clone(),
-            });
-        }
-    }
-    Ok(())
+    let Some(log_dir) = log_dirs.iter().find(|log_dir| resolved.starts_with(resolve(log_dir))) else {
+        return Ok(());
+    };
+    let origin = state.source.clone();
+    Err(SettingsError::StateInLogDir { state: state.value.clone(), log_dir: log_dir.clone(), origin })
 }
 
 /// Returns a warning if the contents of `state` may not survive a restart.
@@ -73,7 +64,6 @@ pub(crate) fn state_dir_warning(state: &Path) -> Option<String> {
     Some(format!("the state dir {} is on {place}. Choose a persistent directory with --state-dir DIR", state.display()))
 }
 
-/// Returns whether `dir` is on a tmpfs.
 pub fn is_tmpfs(dir: &Path) -> bool {
     file_system(dir) == Some(TMPFS_MAGIC)
 }

@@ -90,7 +90,6 @@ pub fn parse_topic_config(bytes: &[u8]) -> Result<BTreeMap<String, Overrides>, (
     Ok(TopicConfigFile::parse(&text)?.overrides())
 }
 
-/// A parsed `--topic-config` file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct TopicConfigFile {
     pub(crate) path: PathBuf,
@@ -114,7 +113,6 @@ pub(crate) struct TopicEntry {
     pub(crate) from_kafka_tool: bool,
 }
 
-/// A value and the line that sets it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LineValue {
     pub(crate) line: usize,
@@ -130,7 +128,6 @@ pub(crate) struct ReplacedValue {
 }
 
 impl TopicConfigFile {
-    /// Reads and parses the file at `path`.
     pub(crate) fn read(path: &Path) -> Result<Self, SettingsError> {
         let text = read_input_text(path, limits::TOPIC_CONFIG.len())
             .map_err(|source| SettingsError::Read { path: path.to_owned(), source })?;
@@ -141,12 +138,8 @@ impl TopicConfigFile {
 
     /// Returns the overrides by topic, without line numbers.
     pub(crate) fn overrides(&self) -> BTreeMap<String, Overrides> {
-        let of_entry = |entry: &TopicEntry| {
-            let values = entry.values.iter();
-            values.map(|(key, set)| (key.clone(), set.value.clone())).collect()
-        };
-        let topics = self.topics.iter();
-        topics.map(|(topic, entry)| (topic.clone(), of_entry(entry))).collect()
+        let of_entry = |entry: &TopicEntry| entry.values.iter().map(|(key, set)| (key.clone(), set.value.clone())).collect();
+        self.topics.iter().map(|(topic, entry)| (topic.clone(), of_entry(entry))).collect()
     }
 
     /// Parses the text. An error is the line number, counted from 1, and the cause.

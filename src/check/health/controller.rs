@@ -34,13 +34,11 @@ impl NodeKind {
         }
     }
 
-    /// Returns the word for such a node.
     pub(crate) fn noun(&self) -> &'static str {
         if self.is_controller() { "controller" } else { "broker" }
     }
 }
 
-/// One sample of a dedicated controller.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ControllerSample {
     pub(crate) at: Timestamp,

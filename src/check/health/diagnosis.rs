@@ -90,7 +90,5 @@ impl Diagnosis {
 
 /// Checks whether someone else has replaced the values that the plan `hash` had set.
 pub(crate) fn is_replaced(diagnoses: &[Diagnosis], hash: &str) -> bool {
-    diagnoses
-        .iter()
-        .any(|diagnosis| diagnosis.code == Diagnosis::SETTING_REPLACED && diagnosis.plan.as_deref() == Some(hash))
+    diagnoses.iter().any(|found| found.code == Diagnosis::SETTING_REPLACED && found.plan.as_deref() == Some(hash))
 }

@@ -10,7 +10,6 @@ use super::diagnosis::Diagnosis;
 use super::startup::StartupCheck;
 use crate::check::cluster_facts::{ClusterFacts, ClusterTotals};
 use crate::check::judge::DiskDamage;
-use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::{BrokerVolume, InSyncIn, ReplicaRow};
 use crate::observe::server_log::{LoggedProblem, StartupPhase};
 use crate::observe::{CatchUp, ProgressSource, StartupHistory, StartupReport};
@@ -63,7 +62,6 @@ pub(crate) enum ClusterAnswer<'a> {
     Current(&'a ClusterHealth),
 }
 
-/// A log dir and the space of its volume.
 #[derive(Debug, Clone)]
 pub(crate) struct DirSample {
     pub(crate) path: PathBuf,
@@ -145,10 +143,7 @@ impl HealthFacts<'_> {
     }
 
     pub(super) fn answer(&self) -> Option<&ClusterHealth> {
-        match self.cluster {
-            ClusterAnswer::Current(health) => Some(health),
-            _ => None,
-        }
+        if let ClusterAnswer::Current(health) = self.cluster { Some(health) } else { None }
     }
 }
 
@@ -168,23 +163,18 @@ impl KnownHealth<'_> {
     /// they have run. A failed write leaves a little space, so a dir that the broker does not serve has a higher
     /// threshold.
     pub(super) fn full_at(self, dir: &DirSample) -> Option<u64> {
-        let lacks_space = |problem: &Problem| {
-            problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine
-        };
         let is_unserved = self.state(dir) == LogDirState::Offline
             || self.facts.absence().is_some()
             || self.facts.is_startup_in_doubt();
         let least =
             if is_unserved && let Some(pressure) = &dir.pressure { freed_threshold(pressure.space.total) } else { 0 };
-        dir.free.filter(|free| *free < least || self.reports(dir, lacks_space).unwrap_or_else(|| is_exhausted(*free)))
+        let is_reported = self.reports(dir, Problem::is_lack_of_space);
+        dir.free.filter(|free| *free < least || is_reported.unwrap_or_else(|| is_exhausted(*free)))
     }
 
     pub(super) fn state(self, dir: &DirSample) -> LogDirState {
-        if self.reports(dir, |problem| problem.kind == ProblemKind::Offline) == Some(true) {
-            LogDirState::Offline
-        } else {
-            dir.state
-        }
+        let is_offline = self.reports(dir, |problem| problem.kind == ProblemKind::Offline) == Some(true);
+        if is_offline { LogDirState::Offline } else { dir.state }
     }
 }
 
@@ -201,7 +191,6 @@ pub(crate) enum Membership {
     Fenced,
 }
 
-/// The sums of one sample of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ClusterHealth {

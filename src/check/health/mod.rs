@@ -30,7 +30,6 @@ pub(crate) use self::facts::{
 pub(crate) use self::rules::HEALTH_SOURCES;
 pub(crate) use self::writes::{PartitionReplication, Refusals, Writes};
 
-/// A verdict and its causes.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Health {
@@ -53,7 +52,6 @@ pub(crate) struct Health {
     pub(crate) lacks_login: bool,
 }
 
-/// How far a startup is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct StartupProgress {
     pub(crate) phase: StartupPhase,

@@ -167,28 +167,17 @@ fn doomed_recovery(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthC
     let OngoingStartup { report, history, .. } =
         facts.starting().filter(|startup| may_recover(startup.report, facts.check))?;
     let stop = facts.check.and_then(|check| check.stop_command.clone());
-    let history =
-        match (forecast_report(report, history, OfflineReads::default()).killed, crash_loop_of(report, history)) {
-            (Some(_), Some(history)) => history,
-            (Some(kill), None) => {
-                return Some(HealthCause::KillAhead {
-                    at: kill.at,
-                    by: kill.who,
-                    progress: StartupProgress::of(report),
-                    stop,
-                });
-            }
-            // By its estimate, this startup ends in time.
-            (None, _) if report.progress.is_some_and(|progress| progress.left.is_some()) => return None,
-            (None, _) => {
-                let is_ahead = is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0));
-                if !is_ahead {
-                    return None;
-                }
-                recovery_killer(history)?
-            }
-        };
-    Some(HealthCause::DoomedLoop { history, stop })
+    if let Some(kill) = forecast_report(report, history, OfflineReads::default()).killed {
+        return Some(match crash_loop_of(report, history) {
+            Some(history) => HealthCause::DoomedLoop { history, stop },
+            None => HealthCause::KillAhead { at: kill.at, by: kill.who, progress: StartupProgress::of(report), stop },
+        });
+    }
+    let ends_in_time = report.progress.is_some_and(|progress| progress.left.is_some());
+    if ends_in_time || !is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0)) {
+        return None;
+    }
+    Some(HealthCause::DoomedLoop { history: recovery_killer(history)?, stop })
 }
 
 /// Applies if a stop and an offline recovery would be faster. After a process crash, krescue reads less than Kafka.
@@ -220,10 +209,8 @@ fn awaits_quorum(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCau
 
 fn stalled_startup(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let startup = facts.starting()?;
-    Some(HealthCause::StalledStartup {
-        seconds: startup_stall(startup)?,
-        progress: StartupProgress::of(startup.report),
-    })
+    let seconds = startup_stall(startup)?;
+    Some(HealthCause::StalledStartup { seconds, progress: StartupProgress::of(startup.report) })
 }
 
 /// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.
@@ -233,20 +220,12 @@ fn after_failures(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCa
     // A single kill after an error is how an operator ends the loop.
     let was_ended =
         matches!(history.failed.as_slice(), [.., before, last] if last.was_killed() && !before.was_killed());
-    Some(
-        if history
-            .failed
-            .iter()
-            .rev()
-            .take(2)
-            .skip(was_ended.into())
-            .all(|attempt| is_overcome(attempt, startup, facts.check))
-        {
-            HealthCause::FailuresOvercome { failed: history.failed.len(), progress: StartupProgress::of(report) }
-        } else {
-            HealthCause::CrashLoop { history: description }
-        },
-    )
+    let mut last_two = history.failed.iter().rev().take(2).skip(was_ended.into());
+    if last_two.all(|attempt| is_overcome(attempt, startup, facts.check)) {
+        let progress = StartupProgress::of(report);
+        return Some(HealthCause::FailuresOvercome { failed: history.failed.len(), progress });
+    }
+    Some(HealthCause::CrashLoop { history: description })
 }
 
 fn not_serving(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
@@ -338,20 +317,13 @@ fn peer_fault(KnownHealth { facts, .. }: KnownHealth<'_>, effect: WorstPartition
         return None;
     }
     let health = facts.answer()?;
-    let is_missed = |id| {
-        Some(id) != health.node_id
-            && facts
-                .replicas
-                .iter()
-                .any(|row| row.broker == id && row.concerns(health.node_id) && row.needs_attention())
-    };
-    let with_dir = || {
-        offline_volumes(facts)
-            .find(|volume| is_missed(volume.broker))
-            .map(|volume| (volume.broker, Some(volume.dir.clone())))
-    };
-    let (peer, dir) = health.dead_peer.map(|id| (id, None)).or_else(with_dir)?;
-    Some(HealthCause::PeerFault { peer, dir, effect })
+    if let Some(peer) = health.dead_peer {
+        return Some(HealthCause::PeerFault { peer, dir: None, effect });
+    }
+    let suffering = facts.replicas.iter().filter(|row| row.concerns(health.node_id) && row.needs_attention());
+    let is_missed = |id| Some(id) != health.node_id && suffering.clone().any(|row| row.broker == id);
+    let volume = offline_volumes(facts).find(|volume| is_missed(volume.broker))?;
+    Some(HealthCause::PeerFault { peer: volume.broker, dir: Some(volume.dir.clone()), effect })
 }
 
 /// Applies if a follower will never catch up by itself, so that the operator is not told to wait.
@@ -372,7 +344,6 @@ fn stuck(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     (found.is_some() || is_never).then_some(HealthCause::Stuck(found))
 }
 
-/// Some partitions reject writes.
 fn unavailable(known: KnownHealth<'_>) -> Option<HealthCause> {
     let effect = refusing_partitions(known.facts)?;
     peer_fault(known, effect).or(Some(HealthCause::Unavailable(effect)))

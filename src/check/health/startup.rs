@@ -55,10 +55,8 @@ impl StartupCheck {
 
 /// Counts the losses of a startup. An offline log dir or a dead cleaner is none, and has its own rule.
 pub(crate) fn count_losses(problems: &[LoggedProblem]) -> u64 {
-    let losses = problems.iter().filter(|problem| problem.is_loss());
-    losses
-        .filter(|problem| !matches!(problem.event, StartupEvent::DirOffline { .. } | StartupEvent::CleanerDead))
-        .count() as u64
+    let has_own_rule = |event: &StartupEvent| matches!(event, StartupEvent::DirOffline { .. } | StartupEvent::CleanerDead);
+    problems.iter().filter(|problem| problem.is_loss() && !has_own_rule(&problem.event)).count() as u64
 }
 
 /// Checks whether a log recovery may be ahead or under way.

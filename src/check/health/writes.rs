@@ -70,7 +70,6 @@ pub(super) fn refusing_partitions(facts: &HealthFacts<'_>) -> Option<WorstPartit
     Refusals { leaderless: sums.without_leader, below_min_isr: sums.under_min_isr }.worst()
 }
 
-/// How many partitions refuse writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Refusals {
     pub(crate) leaderless: u64,

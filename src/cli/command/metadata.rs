@@ -215,7 +215,7 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         }
         MetadataCommand::Backup { to, keep, verify } => {
             return match (to, verify) {
-                (Some(dir), _) => take_backup(context, (dir, *keep), json, out),
+                (Some(dir), _) => take_backup(context, dir, *keep, json, out),
                 (None, Some(file)) => verify_backup(file, json, out),
                 (None, None) => Err(OpError::usage("name a directory with --to, or a backup with --verify")),
             };
@@ -250,7 +250,7 @@ fn check(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpE
     let advice = if is_checked { advise(&node) } else { RecommendedRepair::None };
     let found = better_backup(context, &node, advice);
     let backup = found.as_ref().ok().and_then(Option::as_deref);
-    let advice = backup.map_or(advice, |_| RecommendedRepair::Rebuild);
+    let advice = if backup.is_some() { RecommendedRepair::Rebuild } else { advice };
     let is_fine = advice == RecommendedRepair::None && node.diagnosis.startup == MetadataStartup::Starts;
     let exit = if is_fine { exit_of(&problems) } else { Exit::Findings };
     let headline = check_headline(&node, advice, exit == Exit::Ok);
@@ -495,10 +495,10 @@ fn write_show_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) ->
     Ok(())
 }
 
-/// Runs `metadata backup --to DIR`.
 fn take_backup(
     context: &Context,
-    (dir, keep): (&Path, NonZeroUsize),
+    dir: &Path,
+    keep: NonZeroUsize,
     json: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
@@ -512,7 +512,7 @@ fn take_backup(
             "quorum_errors": saved.quorum_errors,
             "warnings": saved.warnings,
         });
-        write_backup_lines(out, (&saved.backup, &saved.path), run, exit)?;
+        write_backup_lines(out, &saved.backup, &saved.path, run, exit)?;
         return Ok(exit);
     }
     let path = saved.path.display();
@@ -538,11 +538,10 @@ fn take_backup(
     Ok(exit)
 }
 
-/// Runs `metadata backup --verify FILE`.
 fn verify_backup(path: &Path, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     let backup = read_backup(path)?;
     if json {
-        write_backup_lines(out, (&backup, path), json!({}), Exit::Ok)?;
+        write_backup_lines(out, &backup, path, json!({}), Exit::Ok)?;
     } else {
         output::paragraph(out, 0, output::heading("The backup is intact."))?;
         write_backup_contents(out, &backup)?;
@@ -581,7 +580,7 @@ fn write_backup_contents(out: &mut dyn Write, backup: &Backup) -> io::Result<()>
 }
 
 /// Prints the line of a backup with the fields of `run`, and the summary.
-fn write_backup_lines(out: &mut dyn Write, (backup, path): (&Backup, &Path), run: Value, exit: Exit) -> io::Result<()> {
+fn write_backup_lines(out: &mut dyn Write, backup: &Backup, path: &Path, run: Value, exit: Exit) -> io::Result<()> {
     let origin = &backup.origin;
     let records = &backup.records;
     let [acls, scram_credentials, delegation_tokens, quotas] = access_counts(records);

@@ -69,24 +69,16 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
     let host = Host::open_in_any_state(context, candidate, HostAccess::STATUS)?;
     let log_ends = if args.json { LogEnds::Read } else { LogEnds::Skip };
     // A timer that only writes the metrics must not pay for planning the next steps.
-    let mut progress = if args.prometheus.is_none() || args.json {
-        CheckProgressObserver::Route
-    } else {
-        CheckProgressObserver::Verdict
-    };
+    let wants_route = args.prometheus.is_none() || args.json;
+    let mut progress = if wants_route { CheckProgressObserver::Route } else { CheckProgressObserver::Verdict };
     let report = inspect(context, &host, log_ends, &mut progress)?;
     if let Some(path) = &args.prometheus {
         write_metrics(context, &host, &report, path)?;
     }
     let run = host.run_line(context, "status", Reading::Structure);
     if args.json {
-        let line = StatusLine {
-            kind: "status",
-            run: &run,
-            status: &report.status,
-            advice: SummaryAdvice::of_report(&report.host, &report.next),
-        };
-        write_json_line(out, &line)?;
+        let advice = SummaryAdvice::of_report(&report.host, &report.next);
+        write_json_line(out, &StatusLine { kind: "status", run: &run, status: &report.status, advice })?;
     } else {
         write_status(out, &host, &report, &run)?;
         write_route(out, &report.next)?;

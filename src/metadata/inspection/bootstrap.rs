@@ -28,14 +28,12 @@ pub(crate) enum BootstrapContents {
     OfVendor,
 }
 
-/// What the records of the file show.
 #[derive(Default)]
 struct Found {
     metadata_version: Option<i16>,
     has_vendor_feature: bool,
 }
 
-/// Inspects the bytes of `bootstrap.checkpoint`.
 pub(crate) fn inspect_bootstrap(bytes: &[u8]) -> BootstrapContents {
     let mut found = Found::default();
     let contents = read_batches(bytes, &mut found);

@@ -29,7 +29,7 @@ use crate::format::record_batch::{Batch, MAGIC};
 use crate::terms::{LeaderEpoch, Offset, Order, Timestamp, Uuid};
 
 pub(crate) use bootstrap::{BOOTSTRAP_FILE, BootstrapContents, inspect_bootstrap};
-pub(crate) use readable::{LogEnd, ReadableRecords, read_from};
+pub(crate) use readable::{CreatedTwice, LogEnd, ReadableRecords, read_from};
 pub(crate) use state::{AccessKind, feature_values};
 pub(crate) use walk::{BadBytes, BadKind};
 
@@ -39,7 +39,6 @@ const MAX_FALLBACKS: usize = 3;
 /// The most feature records and record types that are remembered. Kafka has a few dozen of each.
 const MAX_REMEMBERED: usize = 256;
 
-/// The location of a batch or a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BatchLocation {
     pub(crate) file: String,
@@ -48,7 +47,6 @@ pub(crate) struct BatchLocation {
     pub(crate) offset: Offset,
 }
 
-/// One damaged range of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MetadataLogDamage {
     /// Where the range begins. The offset follows from the batches before it.
@@ -58,12 +56,10 @@ pub(crate) struct MetadataLogDamage {
     pub(crate) kind: MetadataLogDamageKind,
 }
 
-/// What is wrong with a range of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MetadataLogDamageKind {
     /// The bytes are not a valid batch, so Kafka's recovery truncates here.
     Bytes(BadBytes),
-    /// Offsets are missing.
     Gap,
     /// The last segment is empty, and offsets are missing before it.
     GapAtEnd,
@@ -137,7 +133,6 @@ impl ReplayedMetadata {
     }
 }
 
-/// The `.log` file of a segment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MetadataSegmentFile {
     pub(crate) name: String,
@@ -156,12 +151,9 @@ pub(crate) struct MetadataSnapshotFile {
     pub(crate) bytes: u64,
 }
 
-/// What is wrong with a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SnapshotFault {
-    /// The file has no bytes.
     Empty,
-    /// The file does not begin with a snapshot header.
     NoHeader,
     /// A batch is invalid, and Kafka fails on it.
     Corrupt(BadKind),
@@ -178,14 +170,12 @@ pub(crate) struct SnapshotDamage {
     pub(crate) fault: SnapshotFault,
 }
 
-/// What the files of a metadata log hold.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LogInspection {
     /// The segments, oldest first.
     pub(crate) segments: Vec<MetadataSegmentFile>,
     /// The snapshots, oldest first.
     pub(crate) snapshots: Vec<MetadataSnapshotFile>,
-    /// What is wrong with the newest snapshot.
     pub(crate) snapshot_damage: Option<SnapshotDamage>,
     /// How many of the newest snapshots must be removed so that Kafka loads all metadata from an
     /// older snapshot and the log. It is `None` if the newest is intact or if removal does not help.
@@ -219,8 +209,7 @@ impl LogInspection {
 
     /// Returns the first segment if it begins after the end of the newest snapshot.
     pub(crate) fn start_without_snapshot(&self) -> Option<&MetadataSegmentFile> {
-        let first = self.segments.first();
-        first.filter(|first| first.base_offset > self.snapshot_end())
+        self.segments.first().filter(|first| first.base_offset > self.snapshot_end())
     }
 
     /// Returns whether Kafka loads every record that this log ever held, apart from a torn last batch.
@@ -288,7 +277,7 @@ fn inspect_files<E>(
         ..LogInspection::default()
     };
     let newest = files.snapshots.last();
-    let mut loader = Loader::new();
+    let mut loader = Loader { fold: ImageFold::traced(), replayed: ReplayedMetadata::default() };
     if let Some(newest) = newest {
         inspection.snapshot_damage = load_snapshot(newest, &mut loader, read)?;
     }
@@ -315,7 +304,6 @@ fn inspect_files<E>(
     Ok((inspection, Some(folded)))
 }
 
-/// The files of a metadata log, each kind in offset order.
 #[derive(Debug, Default)]
 struct MetadataLogFiles {
     segments: Vec<MetadataSegmentFile>,
@@ -332,9 +320,7 @@ impl MetadataLogFiles {
                 PartitionFile::Segment { offset, kind: FileKind::Log } => {
                     files.segments.push(MetadataSegmentFile { name, base_offset: offset, bytes, has_index: false });
                 }
-                PartitionFile::Segment { offset, kind } => {
-                    files.companions.push((offset, kind, name));
-                }
+                PartitionFile::Segment { offset, kind } => files.companions.push((offset, kind, name)),
                 PartitionFile::MetadataSnapshot { end_offset, epoch } => {
                     files.snapshots.push(MetadataSnapshotFile { name, end_offset, epoch, bytes });
                 }
@@ -374,10 +360,6 @@ struct Loader {
 }
 
 impl Loader {
-    fn new() -> Self {
-        Self { fold: ImageFold::traced(), replayed: ReplayedMetadata::default() }
-    }
-
     fn snapshot_batch(&mut self, file: &str, position: u64, batch: &Batch<'_>) {
         self.fold.snapshot_batch(batch);
         self.collect(file, position, None);
@@ -420,9 +402,9 @@ impl Loader {
         let replayed = ReplayedMetadata {
             features: features(image),
             has_topics: image.topics().next().is_some(),
-            voters: self.fold.quorum().0.map(<[_]>::to_vec),
+            voters: self.fold.voters.clone(),
             brokers: image.brokers().map(|(id, _)| id).collect(),
-            deleted_topics: self.fold.deleted_topics().clone(),
+            deleted_topics: self.fold.deleted_topics.clone(),
             ..self.replayed
         };
         (replayed, self.fold)

@@ -127,6 +127,11 @@ impl ReadableRecords {
         self.losses.is_empty() && self.image.features().any(|(name, _)| is_metadata_version(name))
     }
 
+    /// Returns whether the topic with `id` exists, or is known to be deleted.
+    pub(crate) fn knows_topic(&self, id: Uuid) -> bool {
+        self.image.topic_name(id).is_some() || self.deleted_topics.contains(&id)
+    }
+
     /// Returns whether a record after the last lost one sets `key` of `topic`.
     pub(crate) fn is_set_after_loss(&self, topic: &str, key: &str) -> bool {
         self.set_after_loss.get(topic).is_some_and(|keys| keys.contains(key))
@@ -240,7 +245,6 @@ impl ReadableRecords {
     }
 }
 
-/// Reads a range of the file `name` among `files`.
 #[expect(clippy::unnecessary_wraps, reason = "the readers of a log take a function that can fail")]
 pub(crate) fn read_from(
     files: &[(String, Vec<u8>)],
@@ -358,9 +362,7 @@ impl Replay {
                 if (!is_repeated || records.losses.is_empty())
                     && let Some(first) = older
                 {
-                    let name = name.clone();
-                    let second = *topic_id;
-                    records.created_twice.push(CreatedTwice { name, first, second });
+                    records.created_twice.push(CreatedTwice { name: name.clone(), first, second: *topic_id });
                 }
                 if is_repeated {
                     return;

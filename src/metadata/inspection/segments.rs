@@ -22,7 +22,6 @@ pub(super) const NO_OP_RECORD: u32 = 20;
 /// `index.interval.bytes` of the metadata log, which cannot be configured.
 const INDEX_INTERVAL_BYTES: u64 = 4096;
 
-/// Scans `segments` and adds what it finds to `inspection`.
 pub(super) fn scan<E>(
     segments: &[MetadataSegmentFile],
     inspection: &mut LogInspection,

@@ -46,9 +46,7 @@ impl SnapshotState {
                 self.brokers.remove(broker_id);
             }
             MetadataRecord::FenceBroker { broker_id, .. } => self.change_broker(*broker_id, value),
-            MetadataRecord::BrokerRegistrationChange(change) => {
-                self.change_broker(change.broker_id, value);
-            }
+            MetadataRecord::BrokerRegistrationChange(change) => self.change_broker(change.broker_id, value),
             MetadataRecord::Config(config) if config.resource_type != ResourceType::Topic => {
                 let key = (config.resource_type, config.resource_name.clone(), config.key.clone());
                 set(&mut self.configs, key, config.value.is_some().then_some(value));
@@ -184,8 +182,7 @@ impl SnapshotState {
 pub(crate) fn feature_values<'a>(levels: impl Iterator<Item = (&'a str, i16)>) -> Vec<Vec<u8>> {
     let mut levels: Vec<_> = levels.filter(|(name, _)| *name != KRAFT_VERSION).collect();
     levels.order_by_key(|(name, _)| *name != METADATA_VERSION);
-    let levels = levels.into_iter();
-    levels.map(|(name, level)| encode::feature_level(name, level)).collect()
+    levels.into_iter().map(|(name, level)| encode::feature_level(name, level)).collect()
 }
 
 fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) {

@@ -12,16 +12,12 @@ const NO_OP_BATCH_BYTES: u64 = 72;
 /// The size of the batch that holds a snapshot's footer.
 const FOOTER_BATCH_BYTES: u64 = 75;
 
-/// Why bytes are not a valid batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BadKind {
     /// The file ends inside the batch.
     Incomplete,
-    /// The bytes are all zero.
     Zeros,
-    /// The checksum does not match.
     Checksum,
-    /// The length field is wrong.
     Length,
     Magic(i8),
     /// The bytes do not look like a batch at all.

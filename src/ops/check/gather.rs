@@ -22,7 +22,7 @@ use crate::host::encoding::hidden_settings;
 use crate::host::findings::add_denials;
 use crate::host::launch::BrokerService;
 use crate::host::{Host, HostBrokerState, VersionBasis};
-use crate::log::{FindingCode, Severity};
+use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::server_log::StartupEnd;
 use crate::observe::{StartupAttempt, StartupHistory, SupervisedProgram, protected_program};
 use crate::ops::DataOrigin;
@@ -40,7 +40,7 @@ use crate::ops::startup::last_stop::last_stop;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{LossAccount, LossCause, OtherCopies, Unchecked};
 use crate::plan::preflight::{
-    CheckSource, CheckSources, DirListing, LogDirFacts, Problem, ProblemKind, SourceState, StartupFacts, not_checked,
+    CheckSource, CheckSources, DirListing, Problem, ProblemKind, SourceState, StartupFacts, not_checked,
 };
 use crate::present::leaders::brokers;
 use crate::present::startup::last_stop::LastStop;
@@ -79,10 +79,8 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     }
     let problems = &mut facts.by_rules;
     problems.splice(0..0, half_splits(context, host).unwrap_or_default());
-    if !problems
-        .iter()
-        .any(|problem| problem.finding.code == FindingCode::MetadataLog && problem.finding.severity >= Severity::Loss)
-    {
+    let is_lost_log = |finding: &Finding| finding.code == FindingCode::MetadataLog && finding.severity >= Severity::Loss;
+    if !problems.iter().any(|problem| is_lost_log(&problem.finding)) {
         problems.extend(forgotten_topics(context, host, startup));
     }
     problems.extend(left_behind_warning(host, startup));
@@ -120,7 +118,9 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     let host = books.host;
     let plan = &**scan.plan;
     let startup = host.startup();
-    (facts.stage, facts.scan, facts.start_risk) = (Stage::Scanned, Some(Arc::clone(scan.plan)), None);
+    facts.stage = Stage::Scanned;
+    facts.scan = Some(Arc::clone(scan.plan));
+    facts.start_risk = None;
     facts.on_host = problems_on_host(host, &startup, plan);
     let partitions = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
     let with_findings = partitions.filter(|(_, log)| !log.findings.is_empty());
@@ -203,11 +203,8 @@ fn prove_copies(host: &Host, listing: &RecoveryPlan, loss: &mut LossAccount) -> 
 fn problems_on_host(host: &Host, startup: &StartupFacts, plan: &RecoveryPlan) -> Vec<Problem> {
     // The rules check each key of the configuration, with its line number.
     let encoding = host.candidate.broker.path.as_deref().and_then(hidden_settings);
-    let of_topics = host
-        .topics()
-        .findings
-        .iter()
-        .filter(|finding| finding.severity > Severity::Routine && encoding.as_ref() != Some(*finding));
+    let is_reported = |finding: &&Finding| finding.severity > Severity::Routine && encoding.as_ref() != Some(*finding);
+    let of_topics = host.topics().findings.iter().filter(is_reported);
     let mut unscanned: HashSet<_> =
         startup.dirs.iter().filter_map(|dir| dir.logs().next().and(Some(&dir.path))).collect();
     for dir in plan.log_dirs.iter().filter(|dir| !dir.partitions.is_empty()) {
@@ -330,7 +327,7 @@ fn batches_state(host: &Host, reading: Reading) -> SourceState {
         _ => format!("Run {preflight} while the broker is stopped."),
     };
     let unread = not_checked("Batches were not read, so it is unknown whether Kafka would truncate a partition.");
-    SourceState::Missing(Box::new(Problem { kind: ProblemKind::BatchesUnread, ..unread.next(next) }))
+    SourceState::Missing(Box::new(unread.kind(ProblemKind::BatchesUnread).next(next)))
 }
 
 fn service_state(host: &Host) -> SourceState {
@@ -365,16 +362,13 @@ fn free_space_state(startup: &StartupFacts) -> SourceState {
     let Some(dir) = startup.dirs.iter().find(|dir| dir.state == DirListing::Listed && dir.volume.is_none()) else {
         return SourceState::Read;
     };
-    SourceState::missing(
-        format!("The free space of {} could not be read.", dir.path.display()),
-        rights::access_advice(),
-    )
+    let text = format!("The free space of {} could not be read.", dir.path.display());
+    SourceState::missing(text, rights::access_advice())
 }
 
 /// A follower deletes the records that its leader lacks, so each running leader must have been compared with it.
 fn leaders_state(host: &Host, startup: &StartupFacts) -> SourceState {
-    let logs = startup.dirs.iter().flat_map(LogDirFacts::logs);
-    let partitions = logs.filter_map(|log| match &log.parsed {
+    let partitions = startup.logs().filter_map(|(_, log)| match &log.parsed {
         DirName::Normal(partition) => Some(partition),
         _ => None,
     });

@@ -29,7 +29,7 @@ use crate::ops::Context;
 use crate::ops::diagnosis::outage;
 use crate::ops::service::stop_line;
 use crate::ops::startup::probe::process_age_ms;
-use crate::plan::RecoveryPlan;
+use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::plan::loss::{LossCause, LossEntry, OtherCopies};
 use crate::plan::preflight::{CheckSources, LogDirFacts, METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect};
 use crate::present::broker_verdict::cause_statements;
@@ -72,9 +72,7 @@ pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Ban
 
 /// Turns a fatal problem into a hazard, with the stage of the startup until which stopping the broker helps.
 fn hazard(host: &Host, problem: &Problem) -> Hazard {
-    let harm = sentence(
-        &cause_statements(&StartAssessment::of(std::iter::once(problem), &CheckSources::default())).join(". "),
-    );
+    let harm = sentence(&harm_of(std::slice::from_ref(problem)));
     let cause = finding_sentence(problem.finding.statement());
     let startup = host.startup();
     let dir = startup.dirs.iter().find(|dir| problem.dir.as_ref() == Some(&dir.path));
@@ -90,6 +88,11 @@ fn hazard(host: &Host, problem: &Problem) -> Hazard {
         HazardStage::Loading
     };
     Hazard { reason: format!("{harm} {cause}"), reach }
+}
+
+/// Describes what `problems` do to a startup, without a final period.
+fn harm_of(problems: &[Problem]) -> String {
+    cause_statements(&StartAssessment::of(problems.iter(), &CheckSources::default())).join(". ")
 }
 
 /// Repeats the check of a startup in a thread, until it is dropped.
@@ -209,21 +212,16 @@ impl Bans {
             };
             let cut =
                 CutAhead { partition: ban.name.clone(), first_offset: lost.first_offset, finding: finding.clone() };
-            if listing
-                .partitions()
-                .any(|log| log.findings.iter().any(|finding| cut.removes(Some(&log.dir_name), finding)))
-            {
-                facts
-                    .loss
-                    .entries
-                    .retain(|entry| entry.partition != ban.name || entry.first_offset < lost.first_offset);
+            let is_cut = |log: &PartitionPlan| log.findings.iter().any(|finding| cut.removes(Some(&log.dir_name), finding));
+            if listing.partitions().any(is_cut) {
+                let entries = &mut facts.loss.entries;
+                entries.retain(|entry| entry.partition != ban.name || entry.first_offset < lost.first_offset);
                 facts.loss.merge([lost.clone()]);
                 facts.cuts_ahead.push(cut);
             }
         }
     }
 
-    /// Returns a ban that still holds.
     fn remaining(&self, host: &Host) -> Option<Hazard> {
         let unchanged = self.unchanged(host);
         unchanged.first()?;
@@ -261,7 +259,7 @@ impl Ban {
         let mut ban = Self {
             cut: cut.cloned().zip(tail),
             copy_until: if may_have_copy { ends.max() } else { None },
-            reason: cause_statements(&StartAssessment::of(problems.iter(), &CheckSources::default())).join(". "),
+            reason: harm_of(problems),
             file: first.finding.file.clone(),
             dir: dir.clone(),
             stamp: None,

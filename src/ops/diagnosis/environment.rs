@@ -19,12 +19,12 @@ use crate::host::identity::read_meta;
 use crate::host::last_run::modified_at;
 use crate::host::launch::LeftVolume;
 use crate::host::{BrokerCandidate, BrokerIdentity, Host, topic_settings};
-use crate::log::{FindingCode, Severity};
+use crate::log::FindingCode;
 use crate::metadata::MetadataImage;
 use crate::observe::process::{OpenFileUsage, open_sockets};
 use crate::observe::server_log::ErrorCauseKind;
 use crate::ops::startup::last_stop::{out_of_memory, unexplained_restarts};
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
+use crate::plan::preflight::{Problem, ProblemKind, StartupFacts};
 use crate::present::text::{bytes, count, plural, topic_list};
 use crate::settings::{BrokerConfig, SettingSource, Sourced};
 use crate::terms::{Order, Timestamp, TopicPartition, shell};
@@ -72,8 +72,7 @@ pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis>
 /// Works like [`records_left_behind`] for a stopped container. Its start loses nothing, so this is only a warning.
 pub(crate) fn left_behind_warning(host: &Host, startup: &StartupFacts) -> Option<Problem> {
     let (text, step) = describe_left_volumes(host, startup.image.as_ref()?)?;
-    let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text);
-    Some(Problem { kind: ProblemKind::Other("volume_left_behind"), ..problem.severity(Severity::Warning).next(step) })
+    Some(Problem::warning(FindingCode::LogDir, text).kind(ProblemKind::Other("volume_left_behind")).next(step))
 }
 
 /// Returns the description of all volumes that earlier containers have left, and the way back to the largest.
@@ -247,17 +246,11 @@ pub(super) fn diagnose_edited_config(facts: &RunningFacts<'_>) -> Option<Diagnos
             return Some(Diagnosis::new("config_edited", Harm::Note, reason, step));
         }
     };
-    let reason = match edits.split_first()? {
-        (only, []) => format!("{EDITED}: {}.", describe_edit(only)),
-        (first, others) => {
-            format!(
-                "{EDITED}: {}. Also edited: {}.",
-                describe_edit(first),
-                topic_list(others.iter().map(|edit| edit.key))
-            )
-        }
-    };
-
+    let (first, others) = edits.split_first()?;
+    let mut reason = format!("{EDITED}: {}.", describe_edit(first));
+    if !others.is_empty() {
+        reason = format!("{reason} Also edited: {}.", topic_list(others.iter().map(|edit| edit.key)));
+    }
     let step = format!("Restart the broker when preflight --stop allows it, or revert the edit in {path}");
     Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step))
 }

@@ -24,7 +24,7 @@ use crate::ops::cluster::replicas::inspect_replicas;
 use crate::ops::cluster::sampler::ReplicaScope;
 use crate::ops::offline::planning_options;
 use crate::ops::startup::catch_up::metadata_dir;
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, min_isr_of};
+use crate::plan::preflight::{Problem, min_isr_of, stop_problem};
 use crate::present::replicas::ReplicaReport;
 use crate::present::replication::{self, alter_topics, perhaps_throttled, throttled};
 use crate::present::text::plural;
@@ -118,11 +118,8 @@ pub(super) fn stalled(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
         let partition = TopicPartition::new(topic, number);
         let written = served.iter().find_map(|dir| last_write(&dir.join(partition.to_string())))?;
         // The mtime of a file and the time of a log line come from clocks of different precision.
-        let failed = facts
-            .log
-            .failed_partitions
-            .get(&partition)
-            .filter(|failure| written.seconds_since(failure.times.last()) == 0);
+        let failed = facts.log.failed_partitions.get(&partition);
+        let failed = failed.filter(|failure| written.seconds_since(failure.times.last()) == 0);
         let idle_seconds = facts.now.seconds_since(written.max(able_since));
         Some(OutOfSyncReplica { failure: failed.map(|failure| failure.error.clone()), partition, idle_seconds })
     });
@@ -147,11 +144,9 @@ pub(super) fn behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
 }
 
 pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
-    let fetches = log
-        .failed_fetches
-        .iter()
-        .filter(|(_, fetches)| fetches.times.is_ongoing(log.now(), FailedFetches::MAX_SILENCE_MS))
-        .map(|(id, fetches)| replication::cannot_connect(*id, fetches));
+    let is_ongoing = |fetches: &FailedFetches| fetches.times.is_ongoing(log.now(), FailedFetches::MAX_SILENCE_MS);
+    let fetches = log.failed_fetches.iter().filter(|(_, fetches)| is_ongoing(fetches));
+    let fetches = fetches.map(|(id, fetches)| replication::cannot_connect(*id, fetches));
     let exits = log.isr_exits.all().filter_map(|(id, stalls)| {
         if stalls.count() >= MIN_STALLS {
             return Some(replication::flapping(id, stalls));
@@ -178,11 +173,7 @@ pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Opti
         let found = replication::flapping(*id, stalls);
         let partitions = plural(count, "partition", "partitions");
         let text = format!("{} Without this broker, {partitions} would refuse writes each time.", found.reason);
-        let problem = Problem::new(FindingCode::BelowMinIsr, StartupEffect::Nothing, text);
-        Some(Problem {
-            kind: ProblemKind::Other("stop"),
-            ..problem.severity(Severity::Warning).next(found.step_text())
-        })
+        Some(stop_problem(FindingCode::BelowMinIsr, Severity::Warning, text).next(found.step_text()))
     })
 }
 

@@ -249,9 +249,7 @@ fn known_error(error: &LoggedError) -> Option<Diagnosis> {
 }
 
 fn quoted_error(error: &LoggedError, harm: Harm, step: &str) -> Diagnosis {
-    let times = match error.times.count() {
-        1 => String::new(),
-        count => format!(" {count} times"),
-    };
+    let count = error.times.count();
+    let times = if count == 1 { String::new() } else { format!(" {count} times") };
     Diagnosis::new("logged_error", harm, with_period(&format!("Kafka logged{times}: {}", error.text)), step)
 }

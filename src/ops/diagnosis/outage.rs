@@ -23,7 +23,7 @@ use crate::ops::offline::planning_options;
 use crate::ops::quorum::VoterClients;
 use crate::ops::startup::catch_up::metadata_dir;
 use crate::ops::startup::probe::{StartupProbe, starting_process};
-use crate::plan::preflight::{ControllerFacts, SourceState};
+use crate::plan::preflight::SourceState;
 use crate::present::leaders::brokers;
 use crate::present::replication::quorum_lost;
 use crate::present::text::{capitalized, duration, plural};
@@ -133,9 +133,10 @@ pub(crate) fn diagnose_quorum(host: &Host) -> Option<Diagnosis> {
     silent_seconds(host)?;
     let state = host.topics().node.as_ref().and_then(|node| node.quorum.as_ref()?.as_ref().ok());
     let voters: Vec<_> = host.reach_voters().into_iter().map(|(_, voter)| voter).collect();
-    let reached =
-        quorum_facts(if voters.is_empty() { controllers(&host.candidate.broker, Ports::Try) } else { voters });
+    let voters = if voters.is_empty() { controllers(&host.candidate.broker, Ports::Try) } else { voters };
     let facts = QuorumFacts {
+        controllers: voters.len(),
+        unreachable: voters.into_iter().filter(|voter| voter.refused.is_some()).map(|voter| voter.address).collect(),
         is_leaderless: state.is_some_and(|state| state.leader_id < 0),
         answer: match ask_controller(host) {
             Some(Ok(_)) => ControllerAnswer::Answered,
@@ -144,7 +145,6 @@ pub(crate) fn diagnose_quorum(host: &Host) -> Option<Diagnosis> {
         },
         // A leader may have been elected in the meantime.
         silent_seconds: silent_seconds(host)?,
-        ..reached
     };
     facts.is_lost().then(|| quorum_lost(&facts))
 }
@@ -171,18 +171,6 @@ pub(crate) fn outdated_seconds(host: &Host) -> Option<u64> {
     // A quorum without idle records is silent until something changes.
     let is_current = matches!(ask_controller(host), Some(Ok(quorum)) if quorum.high_watermark <= end);
     (!is_current).then_some(seconds)
-}
-
-fn quorum_facts(all: Vec<ControllerFacts>) -> QuorumFacts {
-    QuorumFacts {
-        controllers: all.len(),
-        unreachable: all
-            .into_iter()
-            .filter(|controller| controller.refused.is_some())
-            .map(|controller| controller.address)
-            .collect(),
-        ..QuorumFacts::default()
-    }
 }
 
 /// No active controller has answered, although the node that was asked works.

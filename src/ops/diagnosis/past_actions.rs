@@ -3,7 +3,7 @@
 //! It reports the losses of an unattended recovery, a default producer quota that is still set, and a *temporary
 //! change* that is no longer in effect. That is a topic setting or a quota whose old value krescue has saved.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
@@ -118,9 +118,6 @@ fn holds(plan: &AdminChange, image: &MetadataImage) -> bool {
 }
 
 fn producer_quotas(image: &MetadataImage) -> ProducerQuotas {
-    ProducerQuotas::new(
-        image
-            .quotas()
-            .filter_map(|(entity, values)| Some((entity.clone(), rounded(*values.get("producer_byte_rate")?)))),
-    )
+    let rate = |values: &BTreeMap<String, f64>| values.get("producer_byte_rate").copied().map(rounded);
+    ProducerQuotas::new(image.quotas().filter_map(|(entity, values)| Some((entity.clone(), rate(values)?))))
 }

@@ -45,7 +45,6 @@ const AFTER_STARTUP_MS: i64 = 3_600_000;
 /// Each group costs one request.
 const MAX_GROUPS: usize = 1000;
 
-/// The partition dirs of this host.
 #[derive(Default)]
 pub(super) struct PartitionDirs {
     pub(super) partitions: BTreeSet<TopicPartition>,
@@ -76,7 +75,6 @@ impl PartitionDirs {
     }
 }
 
-/// The result of the comparison.
 pub(super) struct Served {
     /// Why consumers do not get some records.
     pub(super) gaps: Vec<Diagnosis>,

@@ -37,7 +37,6 @@ const MAX_LAG_MS: i64 = 600_000;
 const TIMER_DIR: &str = "/var/backups/krescue";
 const MAX_NAMED_TOPICS: usize = 3;
 
-/// The result of a backup.
 pub(crate) struct SavedMetadataBackup {
     pub(crate) backup: Backup,
     pub(crate) path: PathBuf,

@@ -53,7 +53,7 @@ impl MetadataFollower {
 
     /// Returns the voters of a dynamic quorum. The log of a static one has none.
     pub(crate) fn voters(&self) -> &[Voter] {
-        self.followed.fold().and_then(|fold| fold.quorum().0).unwrap_or_default()
+        self.followed.fold().and_then(|fold| fold.voters.as_deref()).unwrap_or_default()
     }
 }
 

@@ -4,7 +4,7 @@
 //! Only a refused connection shows that a node is stopped: a firewall makes a healthy controller time out.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -26,7 +26,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The state of a quorum that has a leader.
 struct Leader {
     quorum: Quorum,
     /// The voters, apart from this node, that did not fetch while they were watched.
@@ -182,7 +181,6 @@ async fn watch_voters(client: &Client, node: &LocalNode) -> Result<(Quorum, Vec<
     }
 }
 
-/// What a connection to a controller showed.
 enum ConnectResult {
     Running,
     Stopped,
@@ -190,7 +188,6 @@ enum ConnectResult {
     Silent(String),
 }
 
-/// The state of the other controllers.
 pub(super) struct Controllers {
     /// The address of one that is running.
     pub(super) running: Option<String>,
@@ -215,9 +212,8 @@ impl Controllers {
 
     /// Refuses unless all are stopped. Returns the silent ones if the operator says that they are.
     pub(super) fn require_stopped(self, assume_stopped: bool) -> Result<Vec<String>, OpError> {
-        let refused = |text: String| OpError::refused(text).code(ErrorCode::QuorumUnsafe);
         if let Some(address) = self.running {
-            return Err(refused(format!(
+            return Err(unsafe_change(format!(
                 "the controller at {address} is running, so a new log would compete with its log"
             ))
             .hint(format!("If the quorum has a leader, fetch its log instead: {}", CommandLine::metadata_repair()))
@@ -226,7 +222,7 @@ impl Controllers {
         if self.silent.is_empty() || assume_stopped {
             return Ok(self.silent);
         }
-        Err(refused(format!("these controllers did not answer, so they may be running: {}", self.silent.join(", ")))
+        Err(unsafe_change(format!("these controllers did not answer, so they may be running: {}", self.silent.join(", ")))
             .hint("A firewall or a network policy can hide a healthy quorum, and this repair could then replace its metadata.")
             .hint("Check on each of their hosts that Kafka is stopped. Then make the plan again with --assume-stopped."))
     }
@@ -276,15 +272,9 @@ fn try_connect(text: &str) -> ConnectResult {
             ErrorKind::ConnectionRefused => answer = answer.or(Some(ConnectResult::Stopped)),
             // On a host without IPv6, `localhost` may still resolve to `::1`.
             kind if kind != ErrorKind::TimedOut && socket.is_ipv6() && socket.ip().is_loopback() => {}
-            _ => answer = Some(silent(&error)),
+            ErrorKind::TimedOut => answer = Some(ConnectResult::Silent("the connection timed out".to_owned())),
+            kind => answer = Some(ConnectResult::Silent(kind.to_string())),
         }
     }
     answer.unwrap_or_else(|| ConnectResult::Silent("its name has no usable address".to_owned()))
-}
-
-fn silent(error: &io::Error) -> ConnectResult {
-    ConnectResult::Silent(match error.kind() {
-        ErrorKind::TimedOut => "the connection timed out".to_owned(),
-        kind => kind.to_string(),
-    })
 }

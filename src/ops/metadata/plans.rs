@@ -208,9 +208,8 @@ impl<'a> MetadataRequest<'a> {
     }
 
     fn check_quorum(&mut self, method: MetadataMethod, forgets_vote: bool) -> Result<(), OpError> {
-        let change = (method, forgets_vote);
         let assume_stopped = self.sources.assume_stopped;
-        self.silent = check_quorum(self.context, self.host, &self.node, change, assume_stopped)?;
+        self.silent = check_quorum(self.context, self.host, &self.node, (method, forgets_vote), assume_stopped)?;
         Ok(())
     }
 
@@ -332,8 +331,7 @@ fn read_facts_file(path: &Path, notes: &mut Vec<Finding>) -> Result<Vec<NodeFact
         let next = "If it stands for the facts of a node, export them again.";
         notes.push(Finding::new(FindingCode::FactsMissing, Severity::Warning, text).next(next));
     }
-    let objects = output.objects.iter();
-    objects.map(|json| parse_facts(path, json.as_bytes())).collect()
+    output.objects.iter().map(|json| parse_facts(path, json.as_bytes())).collect()
 }
 
 fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {

@@ -13,7 +13,7 @@ use crate::host::config_edits::dropped_log_dirs;
 use crate::host::connection::{FaultyListener, listener_faults};
 use crate::host::metadata::read_node;
 use crate::host::ports::{Ports, has_role, unreachable_own_voter};
-use crate::host::{Host, HostBrokerState, VersionBasis, subfolder_finding};
+use crate::host::{Host, VersionBasis, subfolder_finding};
 use crate::log::{FindingCode, Severity};
 use crate::metadata::inspection::AccessKind;
 use crate::ops::cluster::missing;
@@ -76,8 +76,7 @@ pub(crate) fn other_log_dirs_in_use(host: &Host) -> Option<Problem> {
         "Unless you are moving that data, revert the edit in {path}. To inspect the data, pass --log-dirs {}",
         shell::quote(&used)
     );
-    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    Some(Problem { kind: CONFIG, ..problem.severity(Severity::Warning).next(next) })
+    Some(Problem::warning(FindingCode::HostAdvice, text).kind(CONFIG).next(next))
 }
 
 fn setting_problems(host: &Host) -> Vec<Problem> {
@@ -140,14 +139,11 @@ fn locked_out(host: &Host) -> Option<Problem> {
     let text = "The authorizer denies every request, because super.users is empty and the cluster has no ACL. The broker cannot \
                 register with its controller, and Kafka exits.";
     let problem = Problem::new(FindingCode::ConfigInvalid, StartupEffect::Exits, text);
-    Some(Problem { kind: CONFIG, ..problem.next("Add the principal of each broker and controller to super.users.") })
+    Some(problem.kind(CONFIG).next("Add the principal of each broker and controller to super.users."))
 }
 
 fn unchecked(text: &str) -> Problem {
-    Problem {
-        kind: ProblemKind::ConfigUnchecked,
-        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text)
-    }
+    Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).kind(ProblemKind::ConfigUnchecked)
 }
 
 /// Returns the oldest release that can read the node's metadata.
@@ -168,18 +164,14 @@ fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
         SettingLocation::Line(line) => (issue.text, Some(line)),
         SettingLocation::Nowhere => (issue.text, None),
         SettingLocation::Override => {
-            let text = issue.text;
             let key = visible(&issue.key);
-            (format!("{text} The value is from --override {key} on the broker's command line."), None)
+            (format!("{} The value is from --override {key} on the broker's command line.", issue.text), None)
         }
     };
     // A running broker has accepted what krescue cannot judge.
-    let is_running = matches!(host.broker_state, HostBrokerState::Running { .. });
+    let is_running = host.broker_state.is_running();
     let is_release_known = host.version.basis != VersionBasis::Assumed;
-    let problem = |at_startup, text: String| Problem {
-        kind: CONFIG,
-        ..Problem::new(FindingCode::ConfigInvalid, at_startup, text)
-    };
+    let problem = |at_startup, text: String| Problem::new(FindingCode::ConfigInvalid, at_startup, text).kind(CONFIG);
     let problem = match issue.kind {
         ConfigIssueKind::Rejected => problem(StartupEffect::Exits, format!("{text} The broker will not start.")),
         ConfigIssueKind::Suspicious if is_release_known || !is_running => {
@@ -217,11 +209,8 @@ fn replace_problems_of_mounts(host: &Host, problems: &mut Vec<Problem>) {
         {
             let broker = &host.candidate.broker;
             let view = host.launch.view();
-            let dirs = broker
-                .log_dirs
-                .value
-                .iter()
-                .flat_map(|dir| if *dir == mount { inside.as_slice() } else { std::slice::from_ref(dir) });
+            let dirs = broker.log_dirs.value.iter();
+            let dirs = dirs.flat_map(|dir| if *dir == mount { inside.as_slice() } else { std::slice::from_ref(dir) });
             let file = broker.path.as_ref().map(|path| view.path(path));
             if broker.log_dirs.value.contains(&mount) {
                 finding.next = view.config_change((file.as_deref(), None), dirs.map(PathBuf::as_path), None);
@@ -262,14 +251,8 @@ fn kraft_files_in_zookeeper_mode(host: &Host, facts: &StartupFacts) -> Vec<Probl
                 The broker will not start.";
     let next = "If the broker was migrated to KRaft, start it with its KRaft configuration. \
                 Otherwise set version=0 in this file and rename node.id to broker.id.";
-    dirs.map(|dir| {
-        let problem = Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, text);
-        Problem {
-            kind: ProblemKind::Other("meta_properties"),
-            ..problem.dir(&dir.path).file(META_PROPERTIES).next(next)
-        }
-    })
-    .collect()
+    let problem = Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, text).file(META_PROPERTIES).next(next);
+    dirs.map(|dir| problem.clone().kind(ProblemKind::Other("meta_properties")).dir(&dir.path)).collect()
 }
 
 fn listener_problems(host: &Host) -> Vec<Problem> {
@@ -300,12 +283,11 @@ fn listener_problems(host: &Host) -> Vec<Problem> {
                             To have a JAAS file checked, name it in KAFKA_OPTS.";
                 // A running broker has accepted what krescue cannot confirm.
                 let severity = if host.broker_state.is_running() { Severity::Routine } else { Severity::Warning };
-                Problem { kind: LISTENER_UNCONFIRMED, ..problem.severity(severity).next(next) }
+                problem.kind(LISTENER_UNCONFIRMED).severity(severity).next(next)
             }
             ListenerEffect::OutOfReach => {
                 let text = format!("Listener {name} was not fully checked: {cause}.");
-                let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-                Problem { kind: LISTENER_OUT_OF_REACH, ..problem.severity(Severity::Routine) }
+                Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).kind(LISTENER_OUT_OF_REACH)
             }
         }
     };
@@ -323,6 +305,6 @@ pub(crate) fn own_voter_problem(host: &Host) -> Option<Problem> {
         "controller.quorum.voters gives this node the address {address}, which is not its controller listener and cannot be \
          reached ({cause}). Brokers that cannot reach the quorum exit at startup."
     );
-    let problem = not_checked(text).severity(Severity::Warning);
-    Some(Problem { kind: CONFIG, ..problem.next("Correct that address or DNS, unless a proxy forwards it.") })
+    let next = "Correct that address or DNS, unless a proxy forwards it.";
+    Some(not_checked(text).severity(Severity::Warning).kind(CONFIG).next(next))
 }

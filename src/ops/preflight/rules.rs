@@ -31,7 +31,7 @@ use crate::plan::PlanKind;
 use crate::plan::metadata::{may_be_repaired, retention_reminder};
 use crate::plan::preflight::{
     ClusterIdTrace, METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in,
-    check_startup, evacuated, lacks_cluster_id, rewrite_unreadable_checkpoint,
+    check_startup, evacuated, lacks_cluster_id, not_checked, rewrite_unreadable_checkpoint,
 };
 use crate::terms::{CommandLine, IoFailure, limits, shell};
 
@@ -130,10 +130,11 @@ fn retention_problem(facts: &StartupFacts) -> Option<Problem> {
     if let Some(image) = &facts.image {
         return retention_reminder(image);
     }
-    let home = facts.config.metadata_dir.as_ref()?;
-    let mut logs = facts.dirs.iter().find(|dir| dir.path == *home)?.partitions.iter();
-    logs.find(|log| log.is_metadata_log() && may_be_repaired(log))?;
-    let folded = read_metadata_dir(&RealStorage, &home.join(METADATA_LOG_DIR), None);
+    let home = facts.metadata_home()?;
+    if !may_be_repaired(home.metadata_log()?) {
+        return None;
+    }
+    let folded = read_metadata_dir(&RealStorage, &home.path.join(METADATA_LOG_DIR), None);
     retention_reminder(&folded.ok()??.image)
 }
 
@@ -144,12 +145,10 @@ fn cluster_id_traces(host: &Host, facts: &StartupFacts) -> Vec<ClusterIdTrace> {
         return traces;
     }
     let mut add = |source: String, logged: Vec<LoggedClusterId>| {
-        for line in logged.into_iter().filter(|line| Some(line.node_id) == facts.config.node_id) {
-            traces.push(ClusterIdTrace {
-                cluster_id: line.cluster_id,
-                incarnation: line.incarnation,
-                source: source.clone(),
-            });
+        for LoggedClusterId { node_id, cluster_id, incarnation, .. } in logged {
+            if Some(node_id) == facts.config.node_id {
+                traces.push(ClusterIdTrace { cluster_id, incarnation, source: source.clone() });
+            }
         }
     };
     // Kafka's default logging sends the controller's lines to a file of their own.
@@ -170,7 +169,6 @@ fn zookeeper_problem(host: &Host) -> Option<Problem> {
     let reading = host.topics().zookeeper.as_ref()?;
     let why = reading.cluster().err().unwrap_or_default();
     let ours = host.identity.cluster_id.as_deref();
-    let unchecked = |text: String| Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
     let exits = |code, text: String| Problem::new(code, StartupEffect::Exits, text);
     let mismatch = |ours: &str| {
         let text = format!("{why}. These log dirs belong to cluster {ours}, so Kafka will exit at startup.");
@@ -184,10 +182,10 @@ fn zookeeper_problem(host: &Host) -> Option<Problem> {
             .is_ok_and(|ensemble| ensemble.servers().iter().all(|server| host.launch.reaches_alike(server)))
     };
     let problem = match &reading.outcome {
-        ZooKeeperOutcome::NotRead(_) | ZooKeeperOutcome::Unconfirmed(_) => unchecked(format!("{why}."))
+        ZooKeeperOutcome::NotRead(_) | ZooKeeperOutcome::Unconfirmed(_) => not_checked(format!("{why}."))
             .next("Check by hand that ZooKeeper answers and has this cluster: zookeeper-shell.sh HOST:PORT get /cluster/id"),
         ZooKeeperOutcome::Failed(ZooKeeperError::Unreachable(_)) if !is_brokers_way() => {
-            unchecked(format!("{why}. The broker's container has its own network, in which ZooKeeper may answer."))
+            not_checked(format!("{why}. The broker's container has its own network, in which ZooKeeper may answer."))
                 .next("Check that ZooKeeper is running.")
         }
         ZooKeeperOutcome::Failed(ZooKeeperError::Unreachable(_)) => exits(
@@ -204,7 +202,7 @@ fn zookeeper_problem(host: &Host) -> Option<Problem> {
         // Without a stored id the broker joins, or founds, whichever cluster it finds.
         ZooKeeperOutcome::Empty | ZooKeeperOutcome::OtherCluster(_) => match ours {
             Some(ours) => mismatch(ours),
-            None => unchecked(format!("{why}. Kafka will create a new cluster without topics."))
+            None => not_checked(format!("{why}. Kafka will create a new cluster without topics."))
                 .next("Unless this is a new cluster, check zookeeper.connect with its chroot."),
         },
         ZooKeeperOutcome::Confirmed(cluster) => {
@@ -214,13 +212,11 @@ if !host.broker_state.is_down() { return None; }
             still_registered(host, id)
         }
     };
-    Some(Problem { kind: ProblemKind::Other("zookeeper"), ..problem })
+    Some(problem.kind(ProblemKind::Other("zookeeper")))
 }
 
 fn still_registered(host: &Host, id: i32) -> Problem {
-    let properties = &host.candidate.broker.properties;
-    let timeout = properties.get("zookeeper.session.timeout.ms");
-    let timeout = timeout.and_then(|ms| ms.trim().parse().ok());
+    let timeout = host.candidate.broker.setting("zookeeper.session.timeout.ms").and_then(|ms| ms.trim().parse().ok());
     let seconds = timeout.unwrap_or(SESSION_TIMEOUT_MS).div_ceil(1000);
     let text = format!(
         "ZooKeeper still has a session of broker {id} (/brokers/ids/{id}). If Kafka finishes loading its \
@@ -315,34 +311,24 @@ pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>
     let undone = stored.plan.undoes.as_ref();
     let undone = undone.and_then(|hash| PlanStore::new(state_dir).find(hash).ok());
     let logs = undone.as_ref().unwrap_or(&stored).plan.partitions();
-    let splits = logs.filter(|log| {
-        let mut findings = log.findings.iter();
-        findings.any(|finding| finding.code == FindingCode::OffsetOverflow)
-    });
+    let splits = logs.filter(|log| log.findings.iter().any(|finding| finding.code == FindingCode::OffsetOverflow));
     let splits: Vec<&str> = splits.map(|log| log.dir_name.as_str()).collect();
     // The check itself finds what a recovery or a cleanup has left to do.
     let is_replanned = stored.plan.undoes.is_none() && matches!(stored.plan.act, PlanKind::Recover | PlanKind::CleanUp);
     if is_replanned && splits.is_empty() {
         return None;
     }
-    let resume = resume_command(context, &stored.plan, &stored.hash);
+    let next = format!("Finish the job: {}", resume_command(context, &stored.plan, &stored.hash));
     let mut half = stored.half_applied(state_dir)?;
     half.retain(|(_, name)| splits.contains(name));
     if half.is_empty() && !is_replanned {
-        let text = "The last job did not finish.";
-        let mut problem = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
-        problem.kind = ProblemKind::UnfinishedJob;
-        return Some(vec![problem.next(format!("Finish the job: {resume}"))]);
+        return Some(vec![not_checked("The last job did not finish.").kind(ProblemKind::UnfinishedJob).next(next)]);
     }
     let problems = half.into_iter().map(|(dir, name)| {
         let text =
             "An interrupted job left a segment half split. Kafka may then index its aborted transactions differently.";
-        let problem = Problem::new(FindingCode::OffsetOverflow, StartupEffect::FailsLater, text)
-            .severity(Severity::Fatal)
-            .dir(dir)
-            .partition(name)
-            .next(format!("Finish the job: {resume}"));
-        Problem { kind: ProblemKind::HalfSplit, ..problem }
+        let problem = Problem::new(FindingCode::OffsetOverflow, StartupEffect::FailsLater, text);
+        problem.kind(ProblemKind::HalfSplit).severity(Severity::Fatal).dir(dir).partition(name).next(&next)
     });
     Some(problems.collect())
 }

@@ -37,14 +37,13 @@ use crate::ops::service::container;
 use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, DataOrigin, OpError};
 use crate::plan::preflight::{
-    CheckSource, CheckSources, Grace, LogDirFacts, PartitionFacts, Problem, ProblemKind, SourceState, StartupEffect,
-    StartupFacts, StopEvidence, StopObjection, StopReport, StopVerdict, check_failed, failed_verdict, judge_stop,
-    not_checked, stop_risks, unknown_isr, without_metadata,
+    CheckSource, CheckSources, Grace, PartitionFacts, Problem, SourceState, StartupFacts, StopObjection, StopReport,
+    StopVerdict, check_failed, failed_verdict, judge_stop, not_checked, stop_problem, stop_risks, unknown_isr,
+    without_metadata,
 };
 use crate::present::text::{bytes, duration, finding_sentence, plural, topic_list};
 use crate::terms::{CommandLine, IoFailure, TopicPartition};
 
-/// The result of the check of a failed log dir.
 #[derive(Debug)]
 pub(crate) struct FailedDirCheck {
     /// A sentence that begins with the verdict.
@@ -56,20 +55,8 @@ pub(crate) struct FailedDirCheck {
 pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Option<u64>) -> StopReport {
     let facts = host.startup();
     let mut stop = host.stop_facts();
-    if let Some(seconds) = grace_seconds {
-        let source = "--grace".to_owned();
+    if let Some((seconds, source)) = stop_timeout(host, grace_seconds) {
         stop.grace = Grace::Seconds { seconds, source };
-    } else if let Some(BrokerService::Supervisord(program)) = &host.launch.service {
-        let seconds = program.stop_seconds;
-        let source = "stopwaitsecs of supervisord".to_owned();
-        stop.grace = Grace::Seconds { seconds, source };
-    } else if let Some(seconds) = host.launch.pod.and_then(Pod::grace_seconds) {
-        stop.grace = Grace::Seconds { seconds, source: "terminationGracePeriodSeconds of the pod".to_owned() };
-    } else if let Some((seconds, unit)) = host.launch.container_stop_seconds() {
-        stop.grace = Grace::Seconds {
-            seconds,
-            source: format!("{}'s timeout in {unit}", host.launch.engine_container().unwrap_or_default().0.name()),
-        };
     }
     let mut by_rules = stop_risks(&facts, &stop);
     let next_startup = next_startup_problems(host, &facts);
@@ -101,7 +88,22 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         .with(CheckSource::Peers, isr_peers_state(host, &facts))
         .with(CheckSource::Configuration, host.configuration_state())
         .with(CheckSource::Controllers, controllers);
-    judge_stop(StopEvidence { by_rules, objections, sources })
+    judge_stop(by_rules, objections, &sources)
+}
+
+/// Returns the seconds and the source of a timeout that takes precedence over that of the broker's unit.
+fn stop_timeout(host: &Host, given: Option<u64>) -> Option<(u64, String)> {
+    if let Some(seconds) = given {
+        return Some((seconds, "--grace".to_owned()));
+    }
+    if let Some(BrokerService::Supervisord(program)) = &host.launch.service {
+        return Some((program.stop_seconds, "stopwaitsecs of supervisord".to_owned()));
+    }
+    if let Some(seconds) = host.launch.pod.and_then(Pod::grace_seconds) {
+        return Some((seconds, "terminationGracePeriodSeconds of the pod".to_owned()));
+    }
+    let (seconds, unit) = host.launch.container_stop_seconds()?;
+    Some((seconds, format!("{}'s timeout in {unit}", host.launch.engine_container().unwrap_or_default().0.name())))
 }
 
 /// Returns the problems of the next startup. A running broker keeps its connection to the controllers, so only a new one
@@ -253,7 +255,7 @@ fn first_without_answer(host: &Host, peers: BTreeSet<i32>) -> Result<Option<i32>
 
 /// Returns what the controller quorum holds against the stop, and whether the other controllers were checked.
 fn check_voter_stop(host: &Host) -> (Option<StopObjection>, SourceState) {
-    let names = |ids: &[i32]| short_list(ids.iter().map(|id| format!("controller {id}")).collect::<Vec<_>>(), 3);
+    let names = |ids: &[i32]| short_list(ids.iter().map(|id| format!("controller {id}")), 3);
     match stop_effect(host) {
         StopEffect::Harmless => (None, SourceState::Read),
         StopEffect::EndsQuorum { voters, down } if down.is_empty() => {
@@ -266,10 +268,8 @@ fn check_voter_stop(host: &Host) -> (Option<StopObjection>, SourceState) {
             let mut found = voter_objection(StopVerdict::DoNotStop, text, next.to_owned());
             if voters == 1 {
                 // A cluster with one controller is built for this pause, so it is no fault and no reason to fail a script.
-                found = StopObjection {
-                    verdict: StopVerdict::WithCare,
-                    problem: found.problem.severity(Severity::Routine),
-                };
+                found.verdict = StopVerdict::WithCare;
+                found.problem.finding.severity = Severity::Routine;
             }
             (Some(found), SourceState::Read)
         }
@@ -296,9 +296,7 @@ fn check_voter_stop(host: &Host) -> (Option<StopObjection>, SourceState) {
 }
 
 fn voter_objection(verdict: StopVerdict, text: String, next: String) -> StopObjection {
-    let problem = Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text);
-    let problem = Problem { kind: ProblemKind::Other("stop"), ..problem.severity(Severity::Warning).next(next) };
-    StopObjection { verdict, problem }
+    StopObjection { verdict, problem: stop_problem(FindingCode::ControllerAway, Severity::Warning, text).next(next) }
 }
 
 /// Finds out whether the quorum survives the stop of this node, by asking which of the other voters are up.
@@ -334,20 +332,13 @@ fn stop_effect(host: &Host) -> StopEffect {
 /// Warns if an edit of `server.properties` makes the next startup delete records.
 fn edited_retention_problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let path = host.candidate.broker.path.as_ref()?.display();
-    let warning = |text: String| Problem {
-        kind: ProblemKind::Other("stop"),
-        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).severity(Severity::Warning)
-    };
     let (edits, running) = match host.config_edits() {
         ConfigEdits::Unchanged => return None,
         ConfigEdits::Unknown => {
             let text =
                 "The configuration file changed after the broker started, and the effect on retention is unknown.";
-            return Some(
-                warning(text.to_owned())
-                    .severity(Severity::Routine)
-                    .next(format!("Run {} before the next start.", CommandLine::preflight())),
-            );
+            let next = format!("Run {} before the next start.", CommandLine::preflight());
+            return Some(stop_problem(FindingCode::HostAdvice, Severity::Routine, text).next(next));
         }
         ConfigEdits::Compared { edits, in_effect } => (edits, in_effect),
     };
@@ -362,7 +353,7 @@ fn edited_retention_problem(host: &Host, facts: &StartupFacts) -> Option<Problem
     });
     let mut topics = BTreeSet::new();
     let mut total = 0;
-    for log in facts.dirs.iter().flat_map(LogDirFacts::logs).filter(|log| !log.parsed.is_cluster_metadata()) {
+    for (_, log) in facts.logs() {
         let DirName::Normal(partition) = &log.parsed else {
             continue;
         };
@@ -382,7 +373,8 @@ fn edited_retention_problem(host: &Host, facts: &StartupFacts) -> Option<Problem
         topic_list(topics),
         topic_list(edits.iter().map(|edit| edit.key))
     );
-    Some(warning(text).next(format!("Unless that is intended, revert the edit in {path}")))
+    let next = format!("Unless that is intended, revert the edit in {path}");
+    Some(stop_problem(FindingCode::HostAdvice, Severity::Warning, text).next(next))
 }
 
 /// Estimates the bytes that retention deletes. File times stand in for timestamps, so that no file is opened.

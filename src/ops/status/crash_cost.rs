@@ -74,10 +74,9 @@ fn estimate(host: &Host, dir: &Path, logs: &[Unflushed<'_>], saved: Option<&Save
     let reads = DirReads {
         dir: dir.to_owned(),
         logs: logs.iter().map(|log| (log.dir_name.to_owned(), unscanned_bytes(dir, log, saved))).collect(),
-        count: logs.len() as u64,
     };
-    let bytes = reads.logs.iter().map(|log| log.1).sum();
-    let rates = saved.map_or(ASSUMED_RATES, |_| RECOVERED_RATES);
+    let bytes = reads.bytes();
+    let rates = if saved.is_some() { RECOVERED_RATES } else { ASSUMED_RATES };
     let time = estimate_startup_time(&[reads], recovery_threads(host), rates);
     RecoveryCost {
         bytes,

@@ -17,7 +17,6 @@ use crate::present::status::fleet::{self, FleetHost};
 use crate::settings::input::read_input_text;
 use crate::terms::{CommandLine, Order, limits};
 
-/// The merged status lines.
 #[derive(Debug)]
 pub(crate) struct Fleet {
     /// The hosts, worst first.
@@ -30,7 +29,6 @@ pub(crate) struct Fleet {
     pub(crate) cold_starts: Vec<ColdStart>,
 }
 
-/// The comparison of a stopped cluster's replicas.
 #[derive(Debug)]
 pub(crate) enum ColdStart {
     Compared(Box<ColdStartPlan>, StartSteps),
@@ -90,23 +88,15 @@ impl Fleet {
             )));
         }
         hosts.order_by_key(|host| (Reverse(host.urgency()), host.name.clone()));
-        Ok(Self {
-            cold_starts: cold_starts(&mut hosts),
-            hosts,
-            gaps,
-            skipped: fleet::other_lines_text(&output.other_lines),
-        })
+        let skipped = fleet::other_lines_text(&output.other_lines);
+        Ok(Self { cold_starts: cold_starts(&mut hosts), hosts, gaps, skipped })
     }
 
     pub(crate) fn exit(&self) -> Exit {
-        if !self.gaps.is_empty()
+        let needs_attention = !self.gaps.is_empty()
             || self.hosts.iter().any(FleetHost::needs_attention)
-            || self.cold_starts.iter().any(ColdStart::needs_attention)
-        {
-            Exit::Findings
-        } else {
-            Exit::Ok
-        }
+            || self.cold_starts.iter().any(ColdStart::needs_attention);
+        if needs_attention { Exit::Findings } else { Exit::Ok }
     }
 }
 
@@ -114,8 +104,7 @@ impl Fleet {
 fn cold_starts(hosts: &mut [FleetHost]) -> Vec<ColdStart> {
     let mut clusters: BTreeMap<Option<String>, Vec<&mut FleetHost>> = BTreeMap::new();
     for host in hosts {
-        let cluster = clusters.entry(host.cluster_id.clone()).or_default();
-        cluster.push(host);
+        clusters.entry(host.cluster_id.clone()).or_default().push(host);
     }
     let compare = |(cluster_id, hosts): (Option<String>, Vec<&mut FleetHost>)| {
         // While any broker may be running, the leaders know better than the disks.

@@ -32,7 +32,7 @@ use crate::ops::startup::probe::StartupProbe;
 use crate::ops::verify::unchecked_bytes;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::loss::LossAccount;
-use crate::plan::preflight::{DirListing, PartitionFacts, Problem, SmallFile, StartupFacts, crash_cost};
+use crate::plan::preflight::{DirListing, LogDirFacts, Problem, StartupFacts, crash_cost};
 use crate::plan::{HostVote, RecoveryPlan, ReplicaEnd};
 use crate::present::broker_verdict::{start_headline, unreachable_text};
 use crate::present::controller::ControllerStatus;
@@ -68,10 +68,6 @@ pub(crate) struct StatusReport {
 
 /// Builds the result of `krescue status`: the check of file names and sizes, the totals, and unfinished work such as
 /// killed jobs and temporary changes to the cluster.
-///
-/// # Errors
-///
-/// Those of [`check`].
 pub(crate) fn inspect(
     context: &Context,
     host: &Host,
@@ -323,11 +319,7 @@ fn quorum_vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
     let image = replayed.and_then(|replayed| replayed.image.as_ref()).or(facts.image.as_deref()).or(empty.as_ref())?;
     let is_understood = replayed.is_none_or(|replayed| !replayed.has_unknown_records());
     let topics = image.topics().map(|(_, topic)| (topic.topic_id, topic.partitions.numbered().len()));
-    let mut states = facts.dirs.iter().filter_map(|dir| match &dir.quorum_state {
-        SmallFile::Bytes(bytes) => QuorumState::parse(bytes).ok(),
-        _ => None,
-    });
-    let state = states.next();
+    let state = facts.dirs.iter().find_map(|dir| QuorumState::parse(dir.quorum_state.bytes()?).ok());
     let in_state = state.as_ref().map(|state| state.current_voters.clone());
     let in_file = || {
         let text = host.candidate.broker.properties.get("controller.quorum.voters")?;
@@ -358,10 +350,6 @@ fn quorum_vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
 
 /// Checks whether a KRaft node's metadata dir could be listed, and has no metadata log.
 fn is_log_lost(facts: &StartupFacts) -> bool {
-    let Some(home) = facts.dirs.iter().find(|dir| Some(&dir.path) == facts.config.metadata_dir.as_ref()) else {
-        return false;
-    };
-    facts.config.is_kraft()
-        && home.state == DirListing::Listed
-        && !home.partitions.iter().any(PartitionFacts::is_metadata_log)
+    let lacks_log = |home: &LogDirFacts| home.state == DirListing::Listed && home.metadata_log().is_none();
+    facts.config.is_kraft() && facts.metadata_home().is_some_and(lacks_log)
 }

@@ -67,7 +67,6 @@ struct FileEntry {
     bytes: usize,
 }
 
-/// Why a file is not a usable backup.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BackupError {
     #[error("its first line is not the header of a backup")]
@@ -210,8 +209,7 @@ impl Backup {
     /// Checks whether the backup has topics, and `records` know none of them.
     pub(crate) fn is_forgotten_by(&self, records: &ReadableRecords) -> bool {
         let mut topics = self.records.image.topics().peekable();
-        let is_known = |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
-        topics.peek().is_some() && !topics.any(|(_, topic)| is_known(topic.topic_id))
+        topics.peek().is_some() && !topics.any(|(_, topic)| records.knows_topic(topic.topic_id))
     }
 
     /// Checks whether the log may have been rebuilt between this backup and the `later` one, on any host.

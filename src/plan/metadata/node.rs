@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use super::refusal::{MetadataRefusal, RefusalKind, listed};
 use crate::format::file_name::{DirName, PartitionFile, REMOTE_LOG_INDEX_CACHE, leading_offset};
-use crate::format::leader_epoch_checkpoint;
 use crate::format::meta_properties::MetaProperties;
 use crate::format::metadata_record::Voter;
 use crate::format::quorum_state::QuorumState;
@@ -19,13 +18,11 @@ use crate::metadata::features;
 use crate::metadata::inspection::{LogEnd, LogInspection, ReadableRecords};
 use crate::metadata::release_support::is_newer_than_known;
 use crate::plan::preflight::{
-    DirListing, LogContents, LogDirFacts, MetadataDiagnosis, MetadataLogFacts, PartitionFacts, StartupFacts, diagnose,
+    DirListing, LogDirFacts, MetadataDiagnosis, MetadataLogFacts, PartitionFacts, StartupFacts, diagnose,
 };
 use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, Uuid};
 
-/// The value of [`NodeFacts::kind`].
 pub(crate) const FACTS_KIND: &str = "metadata_facts";
-/// The version of the format.
 pub(crate) const FACTS_SCHEMA: u32 = 1;
 /// Kafka shortens the topic in the name of a `-stray` dir until the name has this many bytes.
 const MAX_DIR_NAME: usize = 255;
@@ -215,7 +212,6 @@ pub(crate) fn check_facts(own: &NodeFacts, others: &[NodeFacts]) -> Result<(), M
     Ok(())
 }
 
-/// A partition dir on this host.
 #[derive(Debug, Clone)]
 pub(crate) struct LocalReplica {
     pub(crate) log_dir: PathBuf,
@@ -248,7 +244,7 @@ impl LocalNode {
         records: ReadableRecords,
     ) -> Self {
         let replicas = startup.dirs.iter().flat_map(|dir| {
-            let directory_id = meta(dir).and_then(|meta| meta.directory_id);
+            let directory_id = dir.directory_id();
             dir.logs().filter_map(move |log| local_replica(&dir.path, directory_id, log))
         });
         Self {
@@ -265,20 +261,15 @@ impl LocalNode {
 
     /// Returns the log dir that holds the metadata log, or should hold it.
     pub(crate) fn home(&self) -> Option<&LogDirFacts> {
-        let path = self.startup.config.metadata_dir.as_ref()?;
-        self.startup.dirs.iter().find(|dir| dir.path == *path)
+        self.startup.metadata_home()
     }
 
-    /// Returns the directory `__cluster_metadata-0`.
     pub(crate) fn dir(&self) -> Option<&PartitionFacts> {
-        self.home()?.partitions.iter().find(|dir| dir.is_metadata_log())
+        self.home()?.metadata_log()
     }
 
     pub(crate) fn inspection(&self) -> Option<&LogInspection> {
-        match &self.log.contents {
-            LogContents::Inspected(inspection) => Some(inspection),
-            _ => None,
-        }
+        self.log.inspection()
     }
 
     pub(crate) fn id(&self) -> i32 {
@@ -286,7 +277,7 @@ impl LocalNode {
     }
 
     pub(crate) fn meta(&self) -> Option<MetaProperties> {
-        meta(self.home()?)
+        self.home()?.meta_properties()
     }
 
     pub(crate) fn cluster_id(&self) -> String {
@@ -349,21 +340,18 @@ impl LocalNode {
         if !records.has_whole_history || !records.is_whole() {
             return BTreeSet::new();
         }
-        let was_created = |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
         let strays =
             self.replicas.iter().map(|replica| &replica.facts).filter(|facts| facts.is_stray && !facts.is_empty());
-        strays.filter(|stray| !was_created(stray.topic_id)).map(|stray| stray.topic.as_str()).collect()
+        strays.filter(|stray| !records.knows_topic(stray.topic_id)).map(|stray| stray.topic.as_str()).collect()
     }
 
-    /// Counts the `-stray` dirs.
     pub(crate) fn stray_count(&self) -> u64 {
         self.replicas.iter().filter(|replica| replica.facts.is_stray).count() as u64
     }
 
     /// Returns when a segment of a partition on this host was last written.
     pub(super) fn last_write(&self) -> Option<Timestamp> {
-        let logs = self.startup.dirs.iter().flat_map(LogDirFacts::logs);
-        let entries = logs.filter(|log| !log.is_metadata_log()).flat_map(|log| &log.entries);
+        let entries = self.startup.logs().flat_map(|(_, log)| &log.entries);
         let segments = entries.filter(|file| file.len > 0 && PartitionFile::parse(&file.name).is_log());
         segments.map(|file| Timestamp(file.mtime_ns / 1_000_000)).max()
     }
@@ -396,13 +384,12 @@ impl LocalNode {
                 .because("the node's role is unknown, and the repair depends on it")
                 .hint("Name the node's server.properties with --config."));
         };
-        let (Some(cluster_id), Some(node_id)) = meta(home).map_or((None, None), |meta| (meta.cluster_id, meta.node_id))
-        else {
+        let Some((cluster_id, node_id)) = home.meta_properties().and_then(|meta| meta.cluster_id.zip(meta.node_id)) else {
             return Err(RefusalKind::Incomplete
                 .because(format!("{} has no meta.properties with a cluster id and a node id", home.path.display()))
                 .hint("Check that the volume is mounted. If the disk was replaced, format it with kafka-storage.sh and the cluster's old id."));
         };
-        for (dir, other) in self.startup.dirs.iter().filter_map(|dir| Some((dir, meta(dir)?))) {
+        for (dir, other) in self.startup.dirs.iter().filter_map(|dir| Some((dir, dir.meta_properties()?))) {
             let path = dir.path.display();
             let home = home.path.display();
             let hint = "Find out which node each disk belongs to. Do not edit the ids.";
@@ -432,7 +419,7 @@ impl LocalNode {
     /// Refuses unless every partition on this host is among [`Self::replicas`].
     pub(crate) fn check_partitions_known(&self) -> Result<(), MetadataRefusal> {
         let is_broker = self.log.quorum.as_ref().is_some_and(|config| config.is_broker);
-        let is_absent = |dir: &&LogDirFacts| dir.state != DirListing::Listed || meta(dir).is_none();
+        let is_absent = |dir: &&LogDirFacts| dir.state != DirListing::Listed || dir.meta_properties().is_none();
         if is_broker && let Some(dir) = self.startup.dirs.iter().find(is_absent) {
             return Err(RefusalKind::Incomplete
                 .because(format!(
@@ -466,20 +453,6 @@ impl LocalNode {
 
     /// Returns the facts that other nodes need. The ends of the replicas must have been read.
     pub(crate) fn facts(&self, host: &str) -> NodeFacts {
-        let is_complete = self.inspection().is_some_and(LogInspection::is_complete) && !self.diagnosis.lacks_end;
-        let mut log = log_facts(&self.records, is_complete && self.diagnosis.has_records);
-        let traces = self.log.traces.as_ref();
-        if let Some((id, _)) = traces.and_then(|traces| traces.unallocated_producer.as_ref()) {
-            log.next_producer_id = log.next_producer_id.max(*id);
-        }
-        let registered = traces.and_then(|traces| traces.broker_epoch).map(Offset);
-        let entries = self.dir().into_iter().flat_map(|dir| &dir.entries);
-        let named = entries.filter_map(|entry| leading_offset(&entry.name)).max();
-        let voted = self.quorum_state().map(|state| state.leader_epoch.0);
-        log.highest = LogEnd {
-            epoch: log.end.epoch.max(voted.unwrap_or(0)),
-            offset: log.end.offset.max(named.max(registered).unwrap_or_default()),
-        };
         NodeFacts {
             kind: FACTS_KIND.to_owned(),
             schema: FACTS_SCHEMA,
@@ -487,9 +460,34 @@ impl LocalNode {
             node_id: self.id(),
             host: host.to_owned(),
             roles: self.list("process.roles").map(str::to_owned).collect(),
-            log,
+            log: self.log_copy(),
             replicas: self.replicas.iter().map(|replica| replica.facts.clone()).collect(),
             setup: Some(self.setup()),
+        }
+    }
+
+    fn log_copy(&self) -> MetadataLogCopy {
+        let records = &self.records;
+        let is_complete = self.inspection().is_some_and(LogInspection::is_complete) && !self.diagnosis.lacks_end;
+        let traces = self.log.traces.as_ref();
+        let unallocated = traces.and_then(|traces| traces.unallocated_producer.as_ref());
+        let next_id = records.state.next_producer_id;
+        let registered = traces.and_then(|traces| traces.broker_epoch).map(Offset);
+        let entries = self.dir().into_iter().flat_map(|dir| &dir.entries);
+        let named = entries.filter_map(|entry| leading_offset(&entry.name)).max();
+        let voted = self.quorum_state().map_or(0, |state| state.leader_epoch.0);
+        MetadataLogCopy {
+            is_intact: is_complete && self.diagnosis.has_records,
+            end: records.end,
+            last_change: records.last_change,
+            highest: LogEnd {
+                epoch: records.end.epoch.max(voted),
+                offset: records.end.offset.max(named.max(registered).unwrap_or_default()),
+            },
+            features: features(&records.image),
+            topic_ids: records.image.topics().map(|(_, topic)| topic.topic_id).collect(),
+            brokers: recorded_brokers(records),
+            next_producer_id: unallocated.map_or(next_id, |(id, _)| next_id.max(*id)),
         }
     }
 
@@ -533,19 +531,6 @@ pub(super) fn check_known(records: &ReadableRecords, place: &str) -> Result<(), 
     })
 }
 
-fn log_facts(records: &ReadableRecords, is_intact: bool) -> MetadataLogCopy {
-    MetadataLogCopy {
-        is_intact,
-        end: records.end,
-        last_change: records.last_change,
-        highest: records.end,
-        features: features(&records.image),
-        topic_ids: records.image.topics().map(|(_, topic)| topic.topic_id).collect(),
-        brokers: recorded_brokers(records),
-        next_producer_id: records.state.next_producer_id,
-    }
-}
-
 /// Returns the brokers that are registered or have a replica.
 pub(super) fn recorded_brokers(records: &ReadableRecords) -> BTreeSet<i32> {
     let partitions = records.image.topics().flat_map(|(_, topic)| topic.partitions.values());
@@ -553,15 +538,11 @@ pub(super) fn recorded_brokers(records: &ReadableRecords) -> BTreeSet<i32> {
     assigned.chain(records.image.brokers().map(|(id, _)| id)).collect()
 }
 
-fn meta(dir: &LogDirFacts) -> Option<MetaProperties> {
-    MetaProperties::parse(dir.meta.bytes()?).ok()
-}
-
 fn local_replica(log_dir: &Path, directory_id: Option<Uuid>, log: &PartitionFacts) -> Option<LocalReplica> {
     let (DirName::Normal(partition) | DirName::Stray(partition)) = &log.parsed else {
         return None;
     };
-    let checkpointed = log.epochs.bytes().and_then(|bytes| leader_epoch_checkpoint::parse(bytes).ok());
+    let checkpointed = log.leader_epochs();
     let epochs = checkpointed.iter().chain(&log.epochs_in_log).flatten();
     let highest_epoch = epochs.map(|entry| entry.epoch.0).max().unwrap_or(-1);
     let end_offset = log.segments().last().map_or(Offset::ZERO, |last| last.base_offset);

@@ -9,7 +9,7 @@ use super::refusal::{listed, nodes_text};
 use super::rewrite::{MergeInputs, configured_endpoints};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::metadata::inspection::{AccessKind, LogEnd, ReadableRecords};
+use crate::metadata::inspection::{AccessKind, CreatedTwice, LogEnd, ReadableRecords};
 use crate::plan::preflight::{METADATA_LOG_DIR, QuorumRole};
 use crate::terms::{CommandLine, Placeholder, Timestamp};
 
@@ -18,6 +18,11 @@ pub(super) fn prefer_copy() -> String {
         "If another node has an intact metadata log, its copy loses nothing: {}",
         CommandLine::metadata_repair().from(Placeholder::Dir)
     )
+}
+
+pub(super) fn export_facts() -> String {
+    let export = CommandLine::metadata_export();
+    format!("Run {export} > FILE on every other node, stopped, and pass the files with --facts.")
 }
 
 const ADD_CONTROLLERS: &str = "The other controllers start as observers. Once one has caught up, make it a voter with kafka-metadata-quorum.sh add-controller.";
@@ -63,16 +68,13 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
 
 /// Names each topic that the log creates twice, and says what becomes of the first one's directories.
 pub(super) fn created_twice(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Vec<Finding> {
-    let on_disk: BTreeSet<_> = inputs.nodes().flat_map(|node| &node.replicas).map(|replica| replica.topic_id).collect();
-    let findings = records.created_twice.iter().map(|topic| {
-        let name = &topic.name;
-        let first = topic.first;
-        let second = topic.second;
+    let on_disk = inputs.topics_on_disk();
+    let findings = records.created_twice.iter().map(|CreatedTwice { name, first, second }| {
         let text = format!(
             "The log creates topic {name} twice with no deletion in between: with id {first}, and then with id {second}. \
              The plan keeps the second."
         );
-        if first == second || !on_disk.contains(&first) {
+        if first == second || !on_disk.contains(first) {
             return warning(FindingCode::MetadataLost, text);
         }
         let text = format!("{text} Directories with the first id still exist, and Kafka renames them to -stray.");

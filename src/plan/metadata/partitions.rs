@@ -250,9 +250,8 @@ impl KnownPartitions {
         this
     }
 
-    /// Returns what the readable records of this node know.
-    pub(super) fn local(node: &LocalNode) -> Self {
-        Self::of(&node.records.image, node.records.deleted_topics.clone())
+    pub(super) fn of_records(records: &ReadableRecords) -> Self {
+        Self::of(&records.image, records.deleted_topics.clone())
     }
 
     /// Returns whether the partition is neither known nor known to be deleted.

@@ -27,7 +27,7 @@ use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::inspection::ReadableRecords;
 use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
-use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind};
 use crate::terms::{Uuid, shell};
 
 const POLICY: &str = ConfigKey::CLEANUP_POLICY.topic;
@@ -435,6 +435,5 @@ pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
         listed(keys),
         markers.join(",")
     );
-    let problem = Problem::new(FindingCode::RetentionSuspended, StartupEffect::Nothing, text);
-    Some(Problem { kind: ProblemKind::Other("retention_off"), ..problem.severity(Severity::Warning).next(next) })
+    Some(Problem::warning(FindingCode::RetentionSuspended, text).kind(ProblemKind::Other("retention_off")).next(next))
 }

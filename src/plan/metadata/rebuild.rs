@@ -34,8 +34,8 @@ use crate::metadata::release_support::{
     KRAFT_VERSION, METADATA_VERSION, default_features, release_of_level, supported_levels,
 };
 use crate::metadata::{Bootstrap, features};
-use crate::plan::preflight::{LogDirFacts, PartitionHistory, QuorumRole};
-use crate::terms::{CommandLine, KafkaVersion, ProducerId, TopicPartition, Uuid};
+use crate::plan::preflight::{PartitionHistory, QuorumRole};
+use crate::terms::{CommandLine, KafkaVersion, ProducerId, TopicPartition};
 
 /// Producer ids continue this far above the highest known one. Ids that wrote nothing recent leave no trace on disk.
 const PRODUCER_ID_MARGIN: i64 = 1_000_000_000;
@@ -68,7 +68,6 @@ const ALL_RESOURCES: [(AclResource, &str); 6] = [
 const ALL_OPTIONS: &str =
     "--cluster --topic '*' --group '*' --transactional-id '*' --delegation-token '*' --user-principal '*'";
 
-/// The records of the new snapshot.
 #[derive(Default)]
 pub(super) struct Rebuilt {
     pub(super) values: Vec<Vec<u8>>,
@@ -76,7 +75,6 @@ pub(super) struct Rebuilt {
     pub(super) findings: Vec<Finding>,
 }
 
-/// The inputs of a rebuild.
 pub(super) struct Rebuild<'a> {
     pub(super) node: &'a LocalNode,
     pub(super) inputs: &'a MergeInputs<'a>,
@@ -106,11 +104,8 @@ impl Rebuild<'_> {
                 topic.last_checkpointed = topic.last_checkpointed.max(partition.partition);
             }
         }
-        let lost_topics: BTreeSet<&str> = vanished
-            .iter()
-            .map(|partition| partition.topic.as_str())
-            .filter(|name| !topics.contains_key(name))
-            .collect();
+        let mut lost_topics: BTreeSet<&str> = vanished.iter().map(|partition| partition.topic.as_str()).collect();
+        lost_topics.retain(|name| !topics.contains_key(name));
         findings.extend(self.check_missing(&topics, &brokers)?);
         findings.extend(notes::lost_topics(&lost_topics));
         let (features, about_levels) = choose_levels(self.node, inputs, records)?;
@@ -176,10 +171,8 @@ impl Rebuild<'_> {
             return BTreeSet::new();
         }
         let mut served = PartitionHistory::of(&self.node.startup).served;
-        for log in self.node.startup.dirs.iter().flat_map(LogDirFacts::logs) {
-            if let Some(partition) = log.parsed.partition() {
-                served.remove(partition);
-            }
+        for partition in self.node.startup.logs().filter_map(|(_, log)| log.parsed.partition()) {
+            served.remove(partition);
         }
         served.retain(|partition| {
             topics.get(partition.topic.as_str()).is_none_or(|topic| partition.partition > topic.last_partition())
@@ -214,10 +207,7 @@ impl Rebuild<'_> {
         topics: &BTreeMap<&str, MergedTopic<'_>>,
         brokers: &BTreeSet<i32>,
     ) -> Result<Vec<Finding>, MetadataRefusal> {
-        let export = format!(
-            "Run {} > FILE on every other node, stopped, and pass the files with --facts.",
-            CommandLine::metadata_export()
-        );
+        let export = notes::export_facts();
         let mut nodes: BTreeSet<i32> = self.inputs.nodes().flat_map(|node| node.log.brokers.iter().copied()).collect();
         nodes.extend(self.node.voters());
         nodes.extend(self.records.voters.iter().flatten().map(|voter| voter.id));
@@ -396,8 +386,7 @@ fn needed_levels(
     let is_dynamic = records.voters.is_some() || node.property("controller.quorum.voters").is_none();
     let has = |kind| records.state.count(kind) > 0;
     let uses_scram = inputs.nodes().any(|node| node.setup.as_ref().is_some_and(|setup| setup.uses_scram));
-    let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
-    let has_share_groups = replicas.any(|replica| replica.topic == "__share_group_state");
+    let has_share_groups = inputs.replicas().any(|replica| replica.topic == "__share_group_state");
     let all = [
         (is_dynamic, METADATA_VERSION, 21, "the quorum is dynamic"),
         (has_several_dirs, METADATA_VERSION, FIRST_WITH_DIRECTORIES, "a broker has several log dirs"),
@@ -616,8 +605,7 @@ fn reconcile(
     inputs: &MergeInputs<'_>,
     brokers: &BTreeSet<i32>,
 ) -> Vec<Finding> {
-    let on_disk: BTreeSet<Uuid> =
-        inputs.nodes().flat_map(|node| &node.replicas).map(|replica| replica.topic_id).collect();
+    let on_disk = inputs.topics_on_disk();
     let [mut created, mut recreated, mut deleted, mut grown, mut moved] = [const { Vec::<String>::new() }; 5];
     topics.retain(|name, topic| {
         let Some(recorded) = topic.recorded else {

@@ -4,13 +4,10 @@ use std::fmt::Display;
 
 use crate::format::quantity::short_list;
 
-/// The most names that one message lists.
 const MAX_NAMES: usize = 8;
 
-/// The kind of obstacle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RefusalKind {
-    /// Two inputs belong to different clusters.
     OtherCluster,
     /// The inputs contradict each other, or krescue cannot interpret them.
     Conflict,
@@ -18,7 +15,6 @@ pub(crate) enum RefusalKind {
     Incomplete,
     /// The change could make the quorum lose committed records.
     Quorum,
-    /// The result depends on a Kafka version that is unknown.
     VersionUnknown,
     /// The repair writes records for a Kafka release that krescue does not know.
     VersionUnsupported,
@@ -26,13 +22,11 @@ pub(crate) enum RefusalKind {
     NotApplicable,
 }
 
-/// A refused repair.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MetadataRefusal {
     pub(crate) kind: RefusalKind,
     /// The reason, in lower case and without a final period.
     pub(crate) message: String,
-    /// The next steps.
     pub(crate) hints: Vec<String>,
 }
 

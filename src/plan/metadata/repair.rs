@@ -20,8 +20,7 @@ use crate::plan::preflight::{
     DirListing, EntryFacts, FixInputs, LogRemedy, METADATA_LOG_DIR, QuorumRole, dir_plan, stamp,
 };
 use crate::plan::{
-    Class, EntryKind, HandOver, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step, StepAction, StepContent,
-    Verdict,
+    Class, EntryKind, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step, StepAction, StepContent, Verdict,
 };
 use crate::terms::command_line::Subcommand;
 use crate::terms::{CommandLine, LeaderEpoch, Order, Placeholder, TopicPartition};
@@ -99,7 +98,7 @@ pub(crate) enum RecommendedRepair {
 /// only voter prefers what loses nothing (removing files, a merge, another node's copy), and rebuilds as a last resort.
 pub(crate) fn advise(node: &LocalNode) -> RecommendedRepair {
     let diagnosis = &node.diagnosis;
-    let known = KnownPartitions::local(node);
+    let known = KnownPartitions::of_records(&node.records);
     // A record that krescue cannot read may hold any partition.
     let is_understood = node.records.unknown_record.is_none();
     let wanted = || node.replicas.iter().filter(|replica| !node.obsolete_strays.contains(&replica.dir_name));
@@ -143,7 +142,7 @@ pub(crate) fn plan_in_place(node: &LocalNode) -> Result<MetadataDraft, MetadataR
         files.extend(damaged.iter().cloned());
         keep_from.clone_from(place);
     }
-    let strays = KnownPartitions::local(node).restore_strays(node)?;
+    let strays = KnownPartitions::of_records(&node.records).restore_strays(node)?;
     if let Some(problem) = &node.diagnosis.other_problem
         && files.is_empty()
         && strays.renames.is_empty()
@@ -161,7 +160,7 @@ pub(crate) fn plan_in_place(node: &LocalNode) -> Result<MetadataDraft, MetadataR
 
 /// Refuses to keep the only voter's log if it lacks partitions of the `others`, as after a startup without it.
 pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Result<(), MetadataRefusal> {
-    let lacking = KnownPartitions::local(node).lacking_on(others);
+    let lacking = KnownPartitions::of_records(&node.records).lacking_on(others);
     if node.diagnosis.role != QuorumRole::OnlyVoter || lacking.is_empty() {
         return Ok(());
     }
@@ -279,7 +278,6 @@ pub(crate) struct MetadataDraft {
 }
 
 impl MetadataDraft {
-    /// Returns whether the repair deletes `file`.
     pub(crate) fn removes(&self, file: &str) -> bool {
         match &self.change {
             FileChange::Remove { files, .. } => files.contains(file),
@@ -287,7 +285,6 @@ impl MetadataDraft {
         }
     }
 
-    /// Adds something that the operator must know.
     pub(crate) fn note(&mut self, findings: impl IntoIterator<Item = Finding>) {
         self.findings.extend(findings);
     }
@@ -334,19 +331,7 @@ impl MetadataDraft {
             }
             log_dirs.push(plan);
         }
-        Ok(RecoveryPlan {
-            schema: 1,
-            act: PlanKind::Metadata(self.method),
-            kafka_version: node.startup.version,
-            version_source: inputs.version_source,
-            is_version_guessed: inputs.is_version_guessed,
-            now: node.startup.now,
-            hand_over: HandOver::None,
-            quarantine: inputs.quarantine,
-            undoes: None,
-            beside_broker: false,
-            log_dirs,
-        })
+        Ok(inputs.into_plan(PlanKind::Metadata(self.method), &node.startup, log_dirs))
     }
 
     /// Returns the file operations in `__cluster_metadata-0`. A start that `GUARD_FILE` stops still creates an empty
@@ -367,9 +352,7 @@ impl MetadataDraft {
             reason: reason.clone(),
         };
         let write = |file: &str, bytes| {
-            let content = StepContent::new(bytes);
-            let replaces = len(file);
-            step(file, StepAction::Write { content, replaces })
+            step(file, StepAction::Write { content: StepContent::new(bytes), replaces: len(file) })
         };
         let mut steps = Vec::new();
         if len(LEADER_EPOCH_CHECKPOINT).is_none_or(|len| len > 0 && self.removes(LEADER_EPOCH_CHECKPOINT)) {
@@ -380,9 +363,7 @@ impl MetadataDraft {
             steps.extend(vote.map(|bytes| write(QUORUM_STATE, bytes)));
         }
         match &mut self.change {
-            FileChange::Replace(files) => {
-                steps.extend(files.drain(..).map(|(name, bytes)| write(&name, bytes)));
-            }
+            FileChange::Replace(files) => steps.extend(files.drain(..).map(|(name, bytes)| write(&name, bytes))),
             FileChange::Remove { keep_from: Some(place), .. } => {
                 let name = segment_file_name(place.offset, FileKind::Log);
                 let action = StepAction::CopyPart {

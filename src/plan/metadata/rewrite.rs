@@ -23,7 +23,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::inspection::{LogEnd, ReadableRecords};
 use crate::metadata::release_support::{METADATA_VERSION, is_vendor_feature};
 use crate::plan::preflight::{LogRemedy, QuorumRole};
-use crate::terms::{CommandLine, LeaderEpoch, Offset, Order, Placeholder, ProducerId, Timestamp};
+use crate::terms::{CommandLine, LeaderEpoch, Offset, Order, Placeholder, ProducerId, Timestamp, Uuid};
 
 /// A new snapshot ends this far after the longest known log.
 const OFFSET_MARGIN: i64 = 1_000_000;
@@ -55,6 +55,15 @@ impl<'a> MergeInputs<'a> {
 
     pub(super) fn brokers(&self) -> impl Iterator<Item = &'a NodeFacts> + use<'a> {
         self.nodes().filter(|node| node.has_role("broker"))
+    }
+
+    pub(super) fn replicas(&self) -> impl Iterator<Item = &'a ReplicaFacts> + use<'a> {
+        self.nodes().flat_map(|node| &node.replicas)
+    }
+
+    /// Returns the ids of the topics that have a directory on any node.
+    pub(super) fn topics_on_disk(&self) -> BTreeSet<Uuid> {
+        self.replicas().map(|replica| replica.topic_id).collect()
     }
 
     /// Returns the records to start from. Refuses if krescue does not know them, or the release of a node.
@@ -123,17 +132,15 @@ pub(crate) fn plan_merge<'a>(
     let local = inputs.records(node)?;
     let records = local.fullest();
     check_known(records, "a truncated segment")?;
-    let known = KnownPartitions::of(&records.image, records.deleted_topics.clone());
+    let known = KnownPartitions::of_records(records);
     let is_rebuild = method == MetadataMethod::Rebuild;
-    let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
-    let lacks_dirs = replicas.any(|replica| known.lacks(replica) && (is_rebuild || !replica.is_stray));
+    let lacks_dirs = inputs.replicas().any(|replica| known.lacks(replica) && (is_rebuild || !replica.is_stray));
     let lacks_end = node.may_lack_end();
     let is_exact = records.losses.is_empty() && !lacks_dirs && records.image.feature(METADATA_VERSION).is_some();
-    let sees_partitions = inputs.nodes().any(|node| node.has_role("broker"));
+    let sees_partitions = inputs.brokers().next().is_some();
     let is_own_exact = if inputs.copy.is_some() {
-        let own = KnownPartitions::local(node);
-        let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
-        inputs.own.log.is_intact && !replicas.any(|replica| own.lacks(replica))
+        let own = KnownPartitions::of_records(&node.records);
+        inputs.own.log.is_intact && !inputs.replicas().any(|replica| own.lacks(replica))
     } else {
         is_exact
     };
@@ -168,35 +175,37 @@ pub(crate) fn plan_merge<'a>(
     check_no_copy(inputs)?;
     // Unless the place of the loss is known, any topic may have lost a setting.
     let is_located = !records.losses.is_empty() && !lacks_end && inputs.copy.is_none();
-    let rebuild = Rebuild {
-        node,
-        inputs,
-        records,
-        authority: Authority::Dirs,
-        known: inputs.known(records, is_located)?,
-        lost_nodes: BTreeSet::new(),
-    };
-    let result = rebuild.run()?;
-    let voters = own_voter(node, records)?;
-    let snapshot = new_snapshot(node, inputs.ends(), voters.as_ref().map(std::slice::from_ref), &result.values)?;
+    let known = inputs.known(records, is_located)?;
+    let rebuild = Rebuild { node, inputs, records, authority: Authority::Dirs, known, lost_nodes: BTreeSet::new() };
     let mut findings = notes::losses(inputs, records);
     if inputs.copy.is_some() && node.records.last_change > records.end {
         findings.push(notes::newer_records_dropped(records.end, node.records.last_change));
     }
+    draft_rebuild(&rebuild, if is_rebuild { method } else { MetadataMethod::MergeWithLoss }, findings)
+}
+
+/// Runs `rebuild`, and plans to replace the log with its snapshot. `findings` say what is lost.
+fn draft_rebuild(
+    rebuild: &Rebuild<'_>,
+    method: MetadataMethod,
+    mut findings: Vec<Finding>,
+) -> Result<MetadataDraft, MetadataRefusal> {
+    let Rebuild { node, inputs, records, .. } = *rebuild;
+    let result = rebuild.run()?;
+    let voter = own_voter(node, records)?;
+    let snapshot = new_snapshot(node, inputs.ends(), voter.as_ref().map(std::slice::from_ref), &result.values)?;
     findings.extend(result.findings);
-    findings.extend(notes::other_nodes(node, inputs, voters.is_some()));
-    Ok(MetadataDraft {
-        method: if is_rebuild { method } else { MetadataMethod::MergeWithLoss },
-        change: FileChange::Replace(vec![snapshot]),
-        strays: result.assignment.restore_strays(node)?,
-        findings,
-    })
+    findings.extend(match method {
+        MetadataMethod::SingleVoter => notes::single_voter(node, inputs, voter.is_some()),
+        _ => notes::other_nodes(node, inputs, voter.is_some()),
+    });
+    let strays = result.assignment.restore_strays(node)?;
+    Ok(MetadataDraft { method, change: FileChange::Replace(vec![snapshot]), strays, findings })
 }
 
 /// Refuses while another node has an intact and current log that knows every topic.
 fn check_no_copy(inputs: &MergeInputs<'_>) -> Result<(), MetadataRefusal> {
-    let replicas = inputs.nodes().flat_map(|node| &node.replicas);
-    let topic_ids: BTreeSet<_> = replicas.map(|replica| replica.topic_id).collect();
+    let topic_ids = inputs.topics_on_disk();
     let is_enough = |other: &&NodeFacts| {
         other.log.is_intact
             && topic_ids.is_subset(&other.log.topic_ids)
@@ -250,7 +259,6 @@ pub(crate) struct LogCopy {
 }
 
 impl LogCopy {
-    /// Returns the records of `backup`, which was read from `path`.
     pub(crate) fn of_backup(path: PathBuf, backup: Backup) -> Self {
         Self {
             path,
@@ -356,10 +364,7 @@ impl LogCopy {
         Err(RefusalKind::Incomplete
             .because(format!("nothing on this controller shows that the copy in {} is current", self.path.display()))
             .hint("With an outdated copy, Kafka can elect a replica that lacks records, and the other replicas then delete theirs.")
-            .hint(format!(
-                "Run {} > FILE on every other node, stopped, and pass the files with --facts.",
-                CommandLine::metadata_export()
-            ))
+            .hint(notes::export_facts())
             .hint("If you have checked that no node has a newer log, add --allow-missing instead."))
     }
 
@@ -394,7 +399,7 @@ pub(crate) fn plan_copy(
 ) -> Result<MetadataDraft, MetadataRefusal> {
     copy.check_cluster(node)?;
     let records = &copy.records;
-    let known = KnownPartitions::of(&records.image, records.deleted_topics.clone());
+    let known = KnownPartitions::of_records(records);
     copy.check_current(node, others, &known)?;
     let voters = records.voters.as_ref().map(|voters| voters.iter().map(|voter| voter.id).collect());
     let voters: Vec<i32> =
@@ -452,9 +457,8 @@ pub(crate) fn plan_single_voter<'a>(
 ) -> Result<MetadataDraft, MetadataRefusal> {
     let records = inputs.records(node)?;
     let lost_nodes = check_majority_lost(node, inputs, records)?;
-    let known = KnownPartitions::of(&records.image, records.deleted_topics.clone());
-    let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
-    let is_complete = records.losses.is_empty() && !replicas.any(|replica| !replica.is_stray && known.lacks(replica));
+    let known = KnownPartitions::of_records(records);
+    let is_complete = records.losses.is_empty() && !inputs.replicas().any(|replica| !replica.is_stray && known.lacks(replica));
     let rebuild = Rebuild {
         node,
         inputs,
@@ -464,19 +468,8 @@ pub(crate) fn plan_single_voter<'a>(
         known: inputs.known(records, false)?,
         lost_nodes,
     };
-    let result = rebuild.run()?;
-    let voter = own_voter(node, records)?;
-    let snapshot = new_snapshot(node, inputs.ends(), voter.as_ref().map(std::slice::from_ref), &result.values)?;
-    let mut findings =
-        if is_complete { vec![notes::lost_majority(records.end)] } else { notes::losses(inputs, records) };
-    findings.extend(result.findings);
-    findings.extend(notes::single_voter(node, inputs, voter.is_some()));
-    Ok(MetadataDraft {
-        method: MetadataMethod::SingleVoter,
-        change: FileChange::Replace(vec![snapshot]),
-        strays: result.assignment.restore_strays(node)?,
-        findings,
-    })
+    let findings = if is_complete { vec![notes::lost_majority(records.end)] } else { notes::losses(inputs, records) };
+    draft_rebuild(&rebuild, MetadataMethod::SingleVoter, findings)
 }
 
 /// Refuses unless the quorum cannot elect a leader and `records` are the newest. Returns the voters without facts.
@@ -554,12 +547,10 @@ pub(crate) fn configured_endpoints(node: &LocalNode) -> Vec<(String, String, u16
             let (found, address) = listener.split_once("://")?;
             let (host, port) = address.rsplit_once(':')?;
             let host = host.trim_matches(['[', ']']);
-            let is_usable = found.eq_ignore_ascii_case(name) && !["", "0.0.0.0", "::"].contains(&host);
-            if !is_usable {
+            if !found.eq_ignore_ascii_case(name) || ["", "0.0.0.0", "::"].contains(&host) {
                 return None;
             }
-            let port: u16 = port.parse().ok()?;
-            Some((name.to_ascii_uppercase(), host.to_owned(), port))
+            Some((name.to_ascii_uppercase(), host.to_owned(), port.parse().ok()?))
         })
     };
     node.list("controller.listener.names").filter_map(endpoint).collect()

@@ -74,7 +74,7 @@ fn denied_at_top_level<'a>(user: &StartupUser, dir: &'a LogDirFacts) -> Vec<Deni
     refused
 }
 
-fn owner_of(access: OwnerAndMode) -> FileOwner {
+pub(super) fn owner_of(access: OwnerAndMode) -> FileOwner {
     FileOwner { uid: access.uid, gid: access.gid, mode: access.mode, attributes: Vec::new() }
 }
 

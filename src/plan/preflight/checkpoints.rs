@@ -61,7 +61,8 @@ fn line_of(error: &CheckpointError) -> Option<usize> {
     }
 }
 
-/// Returns what startup does with the malformed checkpoint `name`, its description, and what a missing entry means.
+/// Returns what startup does with the malformed checkpoint `name`, its description, and what then holds for a
+/// partition without an entry.
 fn malformed_effect(
     facts: &StartupFacts,
     dir: &LogDirFacts,
@@ -69,43 +70,30 @@ fn malformed_effect(
     error: &CheckpointError,
 ) -> (StartupEffect, String, &'static str) {
     let is_io = error.failure() == CheckpointFailure::Io;
-    let off = offline(facts, &dir.path);
-    let all: u64 = dir.logs().map(PartitionFacts::bytes).sum();
-    match name {
+    let or_offline = |otherwise| if is_io { offline(facts, &dir.path) } else { otherwise };
+    let (at_startup, absent) = match name {
+        RECOVERY_POINT_CHECKPOINT => (or_offline(StartupEffect::TakesLonger), "is scanned from its start"),
+        LOG_START_CHECKPOINT => (or_offline(StartupEffect::TakesLonger), "starts at its first segment"),
+        HIGH_WATERMARK_CHECKPOINT => {
+            (or_offline(StartupEffect::ServesSome), "has high watermark 0 until its leader updates it")
+        }
+        _ => (or_offline(StartupEffect::CleanerDies), "is compacted from its start once"),
+    };
+    let outcome = effect_text(at_startup);
+    let effect = match name {
         RECOVERY_POINT_CHECKPOINT => {
-            let scan = format!("Kafka will scan every partition in the log dir from its start ({})", size_text(all));
-            let effect = if is_io { format!("{scan}. Then {}", effect_text(off)) } else { scan };
-            let absent = "A partition without an entry is scanned from its start";
-            (if is_io { off } else { StartupEffect::TakesLonger }, effect, absent)
+            let all = size_text(dir.logs().map(PartitionFacts::bytes).sum());
+            let scan = format!("Kafka will scan every partition in the log dir from its start ({all})");
+            if is_io { format!("{scan}. Then {outcome}") } else { scan }
         }
         LOG_START_CHECKPOINT => {
             let back = "Every partition will start at its first segment, so deleted records come back";
-            let effect = if is_io {
-                format!("{back}. After loading the partitions, {}", effect_text(off))
-            } else {
-                back.to_owned()
-            };
-            let absent = "A partition without an entry starts at its first segment";
-            (if is_io { off } else { StartupEffect::TakesLonger }, effect, absent)
+            if is_io { format!("{back}. After loading the partitions, {outcome}") } else { back.to_owned() }
         }
-        HIGH_WATERMARK_CHECKPOINT => {
-            let absent = "A partition without an entry has high watermark 0 until its leader updates it";
-            if is_io {
-                let effect = format!("After recovering all partitions, {}", effect_text(off));
-                (off, effect, absent)
-            } else {
-                (StartupEffect::ServesSome, effect_text(StartupEffect::ServesSome).to_owned(), absent)
-            }
-        }
-        _ => {
-            let absent = "A partition without an entry is compacted from its start once";
-            if is_io {
-                (off, effect_text(off).to_owned(), absent)
-            } else {
-                (StartupEffect::CleanerDies, effect_text(StartupEffect::CleanerDies).to_owned(), absent)
-            }
-        }
-    }
+        HIGH_WATERMARK_CHECKPOINT if is_io => format!("After recovering all partitions, {outcome}"),
+        _ => outcome.to_owned(),
+    };
+    (at_startup, effect, absent)
 }
 
 fn partitions_in(dir: &LogDirFacts) -> BTreeSet<TopicPartition> {
@@ -138,12 +126,8 @@ pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], pro
         salvaged.entries.len(),
         here.len()
     );
-    problem.fixes.push(Fix::Dir(DirRepair::Write {
-        file: checkpoint.name.to_owned(),
-        text: salvaged.text(),
-        replaces: Some(bytes.len() as u64),
-        reason: "has a bad sector; rewritten from what can be read".to_owned(),
-    }));
+    let reason = "has a bad sector; rewritten from what can be read".to_owned();
+    problem.fixes.push(salvaged.fix(checkpoint.name, bytes, reason));
 }
 
 fn malformed_offsets(
@@ -159,42 +143,26 @@ fn malformed_offsets(
     let path = dir.path.join(checkpoint.name).display().to_string();
     let from = if salvaged.from_tmp { "its intact .tmp copy" } else { "its valid lines" };
     let next = format!(
-        "Run {} to rewrite the file from {from} ({} of {} partitions). \
-         {absent}.",
+        "Run {} to rewrite the file from {from} ({} of {} partitions). A partition without an entry {absent}.",
         CommandLine::preflight().fix(),
         salvaged.entries.len(),
         here.len()
     );
-    let fix = Fix::Dir(DirRepair::Write {
-        file: checkpoint.name.to_owned(),
-        text: salvaged.text(),
-        replaces: Some(bytes.len() as u64),
-        reason: format!("malformed; rewritten from {from}"),
-    });
-    let problem = Problem::new(
-        FindingCode::CheckpointMalformed,
-        at_startup,
-        format!("{}. {effect}.", error.kafka_text(&path).trim_end_matches('.')),
-    )
-    .dir(&dir.path)
-    .file(checkpoint.name)
-    .line(line_of(error))
-    .next(next)
-    .fix([fix]);
-    if checkpoint.name == LOG_START_CHECKPOINT { problem.severity(problem_severity(at_startup)) } else { problem }
+    let fix = salvaged.fix(checkpoint.name, bytes, format!("malformed; rewritten from {from}"));
+    let text = format!("{}. {effect}.", error.kafka_text(&path).trim_end_matches('.'));
+    let problem = Problem::new(FindingCode::CheckpointMalformed, at_startup, text).next(next).fix([fix]);
+    let problem = problem.dir(&dir.path).file(checkpoint.name).line(line_of(error));
+    if checkpoint.name == LOG_START_CHECKPOINT {
+        // Deleted records become visible again.
+        return problem.severity(at_startup.severity().max(Severity::Loss));
+    }
+    problem
 }
 
-/// Raises the severity to at least `Loss`, because deleted records become visible again.
-fn problem_severity(at_startup: StartupEffect) -> Severity {
-    at_startup.severity().max(Severity::Loss)
-}
-
-/// The entries of a repaired checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct SalvagedOffsets {
     /// The entries, limited to partitions that are in the log dir.
     entries: BTreeMap<TopicPartition, Offset>,
-    /// Whether the entries come from the `.tmp` file.
     from_tmp: bool,
 }
 
@@ -203,6 +171,12 @@ impl SalvagedOffsets {
     fn text(&self) -> String {
         let checkpoint = OffsetCheckpoint::new(self.entries.clone().into_iter().collect());
         String::from_utf8_lossy(&checkpoint.encode()).into_owned()
+    }
+
+    /// Returns the fix that replaces the `old` bytes of `file`.
+    fn fix(&self, file: &str, old: &[u8], reason: String) -> Fix {
+        let replaces = Some(old.len() as u64);
+        Fix::Dir(DirRepair::Write { file: file.to_owned(), text: self.text(), replaces, reason })
     }
 }
 
@@ -219,16 +193,12 @@ fn salvage_offsets(bytes: &[u8], tmp: Option<&[u8]>, is_here: impl Fn(&TopicPart
             from_tmp: true,
         };
     }
-    let mut entries = BTreeMap::new();
-    for line in bytes.split_inclusive(|byte| *byte == b'\n') {
-        let Some(line) = line.strip_suffix(b"\n") else {
-            continue;
-        };
-        if let Some((partition, offset)) = offset_entry(line).filter(|(partition, _)| is_here(partition)) {
-            entries.insert(partition, offset);
-        }
-    }
-    SalvagedOffsets { entries, from_tmp: false }
+    let entries = complete_lines(bytes).filter_map(offset_entry).filter(|(partition, _)| is_here(partition));
+    SalvagedOffsets { entries: entries.collect(), from_tmp: false }
+}
+
+fn complete_lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split_inclusive(|byte| *byte == b'\n').filter_map(|line| line.strip_suffix(b"\n"))
 }
 
 fn offset_entry(line: &[u8]) -> Option<(TopicPartition, Offset)> {
@@ -255,26 +225,24 @@ pub(crate) fn needs_log_epochs(epochs: &SmallFile) -> bool {
 /// Reports each leader epoch checkpoint that Kafka cannot read.
 pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for dir in &facts.dirs {
-        for log in dir.logs() {
-            match &log.epochs {
-                SmallFile::Missing => {}
-                SmallFile::Unreadable(cause) => {
-                    let problem =
-                        unreadable(facts, &dir.path, cause).partition(&log.dir_name).file(LEADER_EPOCH_CHECKPOINT);
-                    let file = log.entries.iter().find(|file| file.name == LEADER_EPOCH_CHECKPOINT);
-                    if cause.failure == Some(IoFailure::BAD_SECTOR)
-                        && let Some(file) = file
-                    {
-                        problems.push(with_rebuild(problem, log, (&[], file.len), "has a bad sector"));
-                    } else {
-                        problems.push(problem);
-                    }
+    for (dir, log) in facts.logs() {
+        match &log.epochs {
+            SmallFile::Missing => {}
+            SmallFile::Unreadable(cause) => {
+                let problem =
+                    unreadable(facts, &dir.path, cause).partition(&log.dir_name).file(LEADER_EPOCH_CHECKPOINT);
+                let file = log.entries.iter().find(|file| file.name == LEADER_EPOCH_CHECKPOINT);
+                if cause.failure == Some(IoFailure::BAD_SECTOR)
+                    && let Some(file) = file
+                {
+                    problems.push(with_rebuild(problem, log, &[], file.len, "has a bad sector"));
+                } else {
+                    problems.push(problem);
                 }
-                SmallFile::Bytes(bytes) => {
-                    if let Err(error) = leader_epoch_checkpoint::parse(bytes) {
-                        problems.push(malformed_epochs(facts, dir, log, bytes, &error));
-                    }
+            }
+            SmallFile::Bytes(bytes) => {
+                if let Err(error) = leader_epoch_checkpoint::parse(bytes) {
+                    problems.push(malformed_epochs(facts, dir, log, bytes, &error));
                 }
             }
         }
@@ -289,71 +257,44 @@ fn malformed_epochs(
     bytes: &[u8],
     error: &CheckpointError,
 ) -> Problem {
-    let at_startup = match error.failure() {
-        CheckpointFailure::Io => offline(facts, &dir.path),
-        CheckpointFailure::IllegalArgument => StartupEffect::Exits,
-    };
-    let unnamed = match error.failure() {
-        CheckpointFailure::Io => "",
-        CheckpointFailure::IllegalArgument => ", and its error message names neither the file nor the partition",
+    let (at_startup, unnamed) = match error.failure() {
+        CheckpointFailure::Io => (offline(facts, &dir.path), ""),
+        CheckpointFailure::IllegalArgument => {
+            (StartupEffect::Exits, ", and its error message names neither the file nor the partition")
+        }
     };
     let path = dir.path.join(&log.dir_name).join(LEADER_EPOCH_CHECKPOINT);
-    let problem = Problem::new(
-        FindingCode::CheckpointMalformed,
-        at_startup,
-        format!(
-            "{}. {}{unnamed}.",
-            error.kafka_text(&path.display().to_string()).trim_end_matches('.'),
-            effect_text(at_startup)
-        ),
-    )
-    .dir(&dir.path)
-    .partition(&log.dir_name)
-    .file(LEADER_EPOCH_CHECKPOINT)
-    .line(line_of(error));
-    with_rebuild(problem, log, (bytes, bytes.len() as u64), "malformed")
+    let cause = error.kafka_text(&path.display().to_string());
+    let text = format!("{}. {}{unnamed}.", cause.trim_end_matches('.'), effect_text(at_startup));
+    let problem = Problem::new(FindingCode::CheckpointMalformed, at_startup, text).dir(&dir.path);
+    let problem = problem.partition(&log.dir_name).file(LEADER_EPOCH_CHECKPOINT).line(line_of(error));
+    with_rebuild(problem, log, bytes, bytes.len() as u64, "malformed")
 }
 
 /// Adds the fix that rebuilds a checkpoint of `len` bytes, of which `bytes` could be read.
-fn with_rebuild(problem: Problem, log: &PartitionFacts, (bytes, len): (&[u8], u64), why: &str) -> Problem {
-    match &log.epochs_in_log {
-        None => problem.next(format!(
-            "{} rebuilds the file if it can read the partition's batches. \
-             {NOT_EMPTIED}",
-            CommandLine::preflight().fix()
-        )),
-        Some(in_log) => {
-            let entries = merge_epochs(&salvage_epochs(bytes), in_log);
-            let next = format!(
-                "Run {} to rebuild the file from the batches ({}). \
-                 {NOT_EMPTIED}",
-                CommandLine::preflight().fix(),
-                counted(entries.len(), "epoch")
-            );
-            problem.next(next).fix([Fix::Log(Step {
-                file: LEADER_EPOCH_CHECKPOINT.to_owned(),
-                action: StepAction::Write {
-                    content: StepContent::new(leader_epoch_checkpoint::encode(&entries)),
-                    replaces: Some(len),
-                },
-                quarantine: Quarantine::Keep,
-                after_sync: true,
-                reason: format!("{why}; rewritten from the batches"),
-            })])
-        }
-    }
+fn with_rebuild(problem: Problem, log: &PartitionFacts, bytes: &[u8], len: u64, why: &str) -> Problem {
+    let command = CommandLine::preflight().fix();
+    let Some(in_log) = &log.epochs_in_log else {
+        let next = format!("{command} rebuilds the file if it can read the partition's batches. {NOT_EMPTIED}");
+        return problem.next(next);
+    };
+    let entries = merge_epochs(&salvage_epochs(bytes), in_log);
+    let epochs = counted(entries.len(), "epoch");
+    let next = format!("Run {command} to rebuild the file from the batches ({epochs}). {NOT_EMPTIED}");
+    let content = StepContent::new(leader_epoch_checkpoint::encode(&entries));
+    problem.next(next).fix([Fix::Log(Step {
+        file: LEADER_EPOCH_CHECKPOINT.to_owned(),
+        action: StepAction::Write { content, replaces: Some(len) },
+        quarantine: Quarantine::Keep,
+        after_sync: true,
+        reason: format!("{why}; rewritten from the batches"),
+    })])
 }
 
 /// Returns the entries of the complete, valid lines.
 fn salvage_epochs(bytes: &[u8]) -> Vec<EpochEntry> {
-    let lines = bytes.split_inclusive(|byte| *byte == b'\n');
-    let whole = lines.filter_map(|line| line.strip_suffix(b"\n"));
-    whole
-        .filter_map(|line| {
-            let one = [b"0\n1\n".as_slice(), line, b"\n"].concat();
-            leader_epoch_checkpoint::parse(&one).ok()?.pop()
-        })
-        .collect()
+    let entry = |line: &[u8]| leader_epoch_checkpoint::parse(&[b"0\n1\n".as_slice(), line, b"\n"].concat()).ok()?.pop();
+    complete_lines(bytes).filter_map(entry).collect()
 }
 
 /// Merges the epochs from the batches with those that only the file has, because compaction can remove all batches of
@@ -362,10 +303,8 @@ fn merge_epochs(file: &[EpochEntry], in_log: &[EpochEntry]) -> Vec<EpochEntry> {
     let mut all = in_log.to_vec();
     for entry in file {
         let at = all.partition_point(|known| known.epoch < entry.epoch);
-        let fits_before = at
-            .checked_sub(1)
-            .and_then(|before| all.get(before))
-            .is_none_or(|before| before.start_offset < entry.start_offset);
+        let before = at.checked_sub(1).and_then(|before| all.get(before));
+        let fits_before = before.is_none_or(|before| before.start_offset < entry.start_offset);
         // Entries below the first batch refer to deleted records and are dropped.
         let after = all.get(at);
         let fits_after =

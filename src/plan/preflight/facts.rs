@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
-use crate::format::leader_epoch_checkpoint::EpochEntry;
+use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::log::GapSearch;
@@ -23,13 +23,11 @@ pub(crate) struct StartupFacts {
     pub user: Option<StartupUser>,
     /// The entries of `log.dirs` in order, followed by the metadata log dir if it is separate.
     pub dirs: Vec<LogDirFacts>,
-    /// Limits and mounts of the host.
     pub host: HostFacts,
     /// The cluster metadata from this host's metadata log.
     pub image: Option<Arc<MetadataImage>>,
 }
 
-/// Where a cluster's metadata is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum MetadataStore {
     /// In ZooKeeper. This value is also used if the mode is unknown.
@@ -49,11 +47,9 @@ pub(crate) struct ConfigFacts {
     pub node_id: Option<i32>,
     /// The log dir that holds the metadata log.
     pub metadata_dir: Option<PathBuf>,
-    /// Where the cluster's metadata is kept.
     pub metadata: MetadataStore,
     /// The 1-based line number of `log.dirs`.
     pub log_dirs_line: Option<usize>,
-    /// The ports that the broker will bind.
     pub ports: Vec<PortFacts>,
     /// The configured controllers. Empty if they were not probed.
     pub controllers: Vec<ControllerFacts>,
@@ -87,10 +83,8 @@ pub(crate) struct PortFacts {
     pub refused: Option<String>,
 }
 
-/// The user that the broker runs as.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StartupUser {
-    /// The numeric id of the user.
     pub uid: u32,
     /// Group ids, the primary one first.
     pub gids: Vec<u32>,
@@ -100,12 +94,9 @@ pub(crate) struct StartupUser {
     pub source: String,
 }
 
-/// Owner and mode of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct OwnerAndMode {
-    /// The numeric user id of the file's owner.
     pub uid: u32,
-    /// The numeric id of the file's group.
     pub gid: u32,
     /// Permission bits.
     pub mode: u32,
@@ -125,19 +116,15 @@ impl StartupUser {
     }
 }
 
-/// The result of reading a small file.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) enum SmallFile {
-    /// The file does not exist.
     #[default]
     Missing,
     Bytes(Vec<u8>),
-    /// The file cannot be read, for this reason.
     Unreadable(FileError),
 }
 
 impl SmallFile {
-    /// Returns its bytes, if it could be read.
     pub(crate) fn bytes(&self) -> Option<&[u8]> {
         match self {
             Self::Bytes(bytes) => Some(bytes),
@@ -150,13 +137,11 @@ impl SmallFile {
     }
 }
 
-/// One directory entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EntryFacts {
     /// The file name, without its directory.
     pub name: String,
     pub kind: EntryKind,
-    /// Owner and mode.
     pub access: OwnerAndMode,
     pub len: u64,
     /// Modification time in ns since 1970.
@@ -166,15 +151,11 @@ pub(crate) struct EntryFacts {
     pub children: Option<u64>,
 }
 
-/// The result of listing a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum DirListing {
     Listed,
-    /// It does not exist.
     Missing,
-    /// The path is not a directory.
     NotADir,
-    /// The directory cannot be listed, for this reason.
     Unreadable(FileError),
 }
 
@@ -184,20 +165,16 @@ impl DirListing {
     }
 }
 
-/// The state of a log dir's `.lock`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum LockFacts {
-    /// There is no such file.
     Absent,
     /// The file exists and is not locked.
     Free,
     /// A process holds the lock. Its pid is given if known.
     Held(Option<u32>),
-    /// The state could not be determined.
     Unknown,
 }
 
-/// Where a volume stores its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum VolumeBacking {
     /// On a disk of this host.
@@ -216,9 +193,7 @@ pub(crate) struct LogDirVolume {
     pub fs_type: String,
     /// Mount options of the mount and of the file system.
     pub options: String,
-    /// Whether it is mounted read-only.
     pub read_only: bool,
-    /// Where its files are kept.
     pub kept: VolumeBacking,
     /// Bytes that a user without privileges may still use.
     pub available: u64,
@@ -230,25 +205,20 @@ pub(crate) struct LogDirVolume {
     pub free_inodes: Option<u64>,
 }
 
-/// The state of one log dir.
 #[derive(Debug, Clone)]
 pub(crate) struct LogDirFacts {
     /// The path as the operator wrote it.
     pub path: PathBuf,
     /// Whether the dir is in `log.dirs`. If not, it holds only the metadata log.
     pub has_logs: bool,
-    /// Whether it can be listed.
     pub state: DirListing,
     pub access: OwnerAndMode,
-    /// The volume that holds the dir, if known.
     pub volume: Option<LogDirVolume>,
     /// The entries whose names are valid UTF-8, sorted by name.
     pub entries: Vec<EntryFacts>,
-    /// The log dir's `meta.properties` file.
     pub meta: SmallFile,
     /// The offset checkpoints, each with its `.tmp` file.
     pub checkpoints: Vec<CheckpointFacts>,
-    /// The state of `.lock`.
     pub lock: LockFacts,
     /// Its partition dirs, `__cluster_metadata-0` too, sorted by name.
     pub partitions: Vec<PartitionFacts>,
@@ -256,17 +226,13 @@ pub(crate) struct LogDirFacts {
     pub quorum_state: SmallFile,
 }
 
-/// A checkpoint of a log dir.
 #[derive(Debug, Clone)]
 pub(crate) struct CheckpointFacts {
     pub name: &'static str,
-    /// The contents of the checkpoint.
     pub file: SmallFile,
-    /// The contents of its `.tmp` file.
     pub tmp: SmallFile,
 }
 
-/// The state of one partition directory.
 #[derive(Debug, Clone)]
 pub(crate) struct PartitionFacts {
     pub dir_name: String,
@@ -276,9 +242,7 @@ pub(crate) struct PartitionFacts {
     pub unreadable: Option<FileError>,
     /// The entries, sorted by name.
     pub entries: Vec<EntryFacts>,
-    /// The partition's `partition.metadata` file.
     pub metadata: SmallFile,
-    /// The partition's `leader-epoch-checkpoint` file.
     pub epochs: SmallFile,
     /// The leader epochs found in the batches. They are read only if the checkpoint is unusable.
     pub epochs_in_log: Option<Vec<EpochEntry>>,
@@ -307,6 +271,15 @@ impl PartitionFacts {
     pub(crate) fn topic_id(&self) -> Option<Uuid> {
         let metadata = PartitionMetadataFile::parse(self.metadata.bytes()?).ok()?;
         Some(metadata.topic_id)
+    }
+
+    /// Returns the entries of `leader-epoch-checkpoint`, if it is valid.
+    pub(crate) fn leader_epochs(&self) -> Option<Vec<EpochEntry>> {
+        leader_epoch_checkpoint::parse(self.epochs.bytes()?).ok()
+    }
+
+    pub(crate) fn last_epoch(&self) -> Option<EpochEntry> {
+        self.leader_epochs()?.pop()
     }
 
     /// Returns the base offset and the end of each closed segment that has lost all its records.
@@ -351,7 +324,6 @@ impl PartitionFacts {
         segments
     }
 
-    /// Returns the bytes of its segments.
     pub(crate) fn bytes(&self) -> u64 {
         self.segments().iter().map(|segment| segment.bytes).sum()
     }
@@ -374,10 +346,23 @@ impl PartitionFacts {
 }
 
 impl LogDirFacts {
+    /// Returns `meta.properties`, if it is valid.
+    pub(crate) fn meta_properties(&self) -> Option<MetaProperties> {
+        MetaProperties::parse(self.meta.bytes()?).ok()
+    }
+
+    pub(crate) fn directory_id(&self) -> Option<Uuid> {
+        self.meta_properties()?.directory_id
+    }
+
     /// Checks whether `meta.properties` has version 1, which is for KRaft.
     pub(crate) fn is_kraft(&self) -> bool {
-        let meta = self.meta.bytes().map(MetaProperties::parse);
-        matches!(meta, Some(Ok(meta)) if meta.version == MetaPropertiesVersion::V1)
+        self.meta_properties().is_some_and(|meta| meta.version == MetaPropertiesVersion::V1)
+    }
+
+    /// Returns the directory `__cluster_metadata-0`.
+    pub(crate) fn metadata_log(&self) -> Option<&PartitionFacts> {
+        self.partitions.iter().find(|log| log.is_metadata_log())
     }
 
     /// Returns whether the dir has a clean shutdown marker.
@@ -397,7 +382,6 @@ impl LogDirFacts {
     }
 }
 
-/// A resource limit with its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ResourceLimit {
     /// The limit, in the unit of the resource.
@@ -419,29 +403,35 @@ pub(crate) struct ExpectedMount {
     pub error: Option<String>,
 }
 
-/// Limits and mounts of the host.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct HostFacts {
-    /// The broker's limit on open files.
     pub open_files: Option<ResourceLimit>,
-    /// The kernel's `vm.max_map_count`.
     pub map_count: Option<u64>,
     /// The broker's heap, in bytes (`-Xmx`).
     pub heap: Option<ResourceLimit>,
-    /// The mounts that the host is configured to have.
     pub mounts: Vec<ExpectedMount>,
     /// The host's clock. `None` if the operator overrode the time.
     pub clock: Option<Timestamp>,
 }
 
 impl ConfigFacts {
-    /// Returns whether the node runs in KRaft mode.
     pub(crate) fn is_kraft(&self) -> bool {
         self.metadata != MetadataStore::ZooKeeper
     }
 }
 
 impl StartupFacts {
+    /// Returns the partition dirs that the log manager loads, each with its log dir.
+    pub(crate) fn logs(&self) -> impl Iterator<Item = (&LogDirFacts, &PartitionFacts)> {
+        self.dirs.iter().flat_map(|dir| dir.logs().map(move |log| (dir, log)))
+    }
+
+    /// Returns the log dir that holds the metadata log, or should hold it.
+    pub(crate) fn metadata_home(&self) -> Option<&LogDirFacts> {
+        let path = self.config.metadata_dir.as_ref()?;
+        self.dirs.iter().find(|dir| dir.path == *path)
+    }
+
     /// Returns whether this release empties a segment on any I/O error during its recovery.
     pub(crate) fn empties_on_io_error(&self) -> bool {
         self.version >= KafkaVersion::new(4, 0, 0)

@@ -11,11 +11,10 @@ use std::path::{Path, PathBuf};
 use super::access::chown_owner;
 use super::facts::{LogDirFacts, MetadataStore, PartitionFacts, StartupFacts};
 use super::fixes::stamp;
-use super::identity::format_command;
+use super::identity::{agreed, format_command};
 use super::problem::{Problem, ProblemKind, StartupEffect, effect_text, offline};
 use super::stop::metadata_age;
 use crate::format::file_name::DirName;
-use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{FindingCode, Severity};
 use crate::plan::FileStamp;
@@ -28,7 +27,6 @@ const FETCH_RATE: u64 = 100_000_000;
 /// dir fails during startup.
 const RECREATES_BELOW: KafkaVersion = KafkaVersion::new(4, 1, 0);
 
-/// A partition that was on the failed dir.
 struct LostPartition {
     partition: TopicPartition,
     /// The other brokers in the ISR.
@@ -37,28 +35,18 @@ struct LostPartition {
     bytes: Option<u64>,
 }
 
-fn id_of(dir: &LogDirFacts) -> Option<Uuid> {
-    MetaProperties::parse(dir.meta.bytes()?).ok()?.directory_id
-}
-
 /// Returns the directory id from `meta.properties`, or else the only assigned id that no other dir has.
 fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uuid> {
-    if let Some(id) = id_of(failed) {
+    if let Some(id) = failed.directory_id() {
         return Some(id);
     }
-    let others: BTreeSet<Uuid> = facts.dirs.iter().filter(|dir| dir.path != failed.path).filter_map(id_of).collect();
+    let others = facts.dirs.iter().filter(|dir| dir.path != failed.path);
+    let others: BTreeSet<Uuid> = others.filter_map(LogDirFacts::directory_id).collect();
     let image = facts.image.as_ref()?;
     // A failed dir is dropped from the broker's registration, but partitions stay assigned to its id.
-    let mut ids: BTreeSet<Uuid> = BTreeSet::new();
-    for (_, topic) in image.topics() {
-        for partition in topic.partitions.values() {
-            let at = partition.replicas.iter().position(|id| *id == node);
-            ids.extend(at.and_then(|at| partition.directories.get(at)).copied());
-        }
-    }
-    let mut left = ids.into_iter().filter(|id| !others.contains(id) && !id.is_reserved());
-    let first = left.next()?;
-    left.next().is_none().then_some(first)
+    let partitions = image.topics().flat_map(|(_, topic)| topic.partitions.values());
+    let ids = partitions.filter_map(|partition| partition.directory_of(node));
+    agreed(ids.filter(|id| !others.contains(id) && !id.is_reserved()))
 }
 
 /// Returns the findings and next steps for the failed log dir `path`, in order. They give the settings in the
@@ -68,22 +56,16 @@ fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uu
 ///
 /// Returns a message if `path` is not a log dir or the node id is unknown.
 pub(crate) fn check_failed(facts: &StartupFacts, path: &Path, view: &BrokerView) -> Result<Vec<Problem>, String> {
-    let failed = facts
-        .dirs
-        .iter()
-        .find(|dir| dir.path == path)
-        .ok_or_else(|| format!("{} is not in log.dirs", path.display()))?;
+    let failed = facts.dirs.iter().find(|dir| dir.path == path);
+    let failed = failed.ok_or_else(|| format!("{} is not in log.dirs", path.display()))?;
     let node = facts.config.node_id.ok_or("the broker's node.id is unknown")?;
-    let mut problems = Vec::new();
     let lost = on_dir(facts, failed, node);
-    problems.extend(report_lost(facts, failed, lost.as_deref()));
+    let mut problems = report_lost(facts, failed, lost.as_deref());
     problems.push(remove_from_config(facts, failed, view));
     problems.push(replacement(facts, failed, view));
-    problems.extend(recreated_partitions(facts, failed, lost.as_deref()));
-    for problem in &mut problems {
-        problem.kind = ProblemKind::Other("failed_disk");
-    }
-    Ok(problems)
+    problems.extend(lost.map(|lost| recreated_partitions(facts, &lost)));
+    let place = |problem: Problem| problem.dir(path).kind(ProblemKind::Other("failed_disk"));
+    Ok(problems.into_iter().map(place).collect())
 }
 
 /// Returns a one-line verdict on whether the partitions of a failed dir have other copies.
@@ -128,14 +110,14 @@ fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<L
     let mut all = Vec::new();
     for (name, topic) in image.topics() {
         for (number, partition) in topic.partitions.numbered() {
-            let Some(at) = partition.replicas.iter().position(|id| *id == node) else {
+            if !partition.replicas.contains(&node) {
                 continue;
-            };
+            }
             let partition_of = TopicPartition::new(name, *number);
             let dir_name = partition_of.to_string();
             let here = by_name.get(dir_name.as_str()).copied();
-            let was_here = match partition.directories.get(at) {
-                Some(assigned) if !assigned.is_reserved() => *assigned == id,
+            let was_here = match partition.directory_of(node) {
+                Some(assigned) if !assigned.is_reserved() => assigned == id,
                 // If the metadata assigns no dir, a partition that is in no other dir was on this one.
                 _ => here.is_some() || !elsewhere.contains(dir_name.as_str()),
             };
@@ -154,41 +136,21 @@ fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<L
 
 fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPartition]>) -> Vec<Problem> {
     let Some(lost) = lost else {
-        let text = "It is unknown which partitions were on this disk: this host has no readable metadata \
-             log.";
-        return vec![
-            Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text)
-                .severity(Severity::Warning)
-                .dir(&failed.path)
-                .next(
-                    "Run kafka-log-dirs.sh --describe against the running cluster to list this \
-                     broker's partitions.",
-                ),
-        ];
+        let text = "It is unknown which partitions were on this disk: this host has no readable metadata log.";
+        let next = "Run kafka-log-dirs.sh --describe against the running cluster to list this broker's partitions.";
+        return vec![Problem::warning(FindingCode::FailedDisk, text).next(next)];
     };
     let mut problems = Vec::new();
     let (alone, shared): (Vec<&LostPartition>, Vec<&LostPartition>) =
         lost.iter().partition(|lost| lost.in_sync.is_empty());
     for lost in &alone {
         let bytes = lost.bytes.map_or_else(|| "size unknown".to_owned(), size_text);
-        problems.push(
-            Problem::new(
-                FindingCode::FailedDisk,
-                StartupEffect::Nothing,
-                format!(
-                    "This disk holds the only complete copy of {} ({bytes}): no other replica was \
-                     in sync.",
-                    lost.partition
-                ),
-            )
-            .severity(Severity::Loss)
-            .dir(&failed.path)
-            .partition(&lost.partition.to_string())
-            .next(format!(
-                "Copy it off the disk before you try anything else: {}",
-                CommandLine::evacuate().dir(&failed.path).to(Placeholder::Dir)
-            )),
-        );
+        let name = lost.partition.to_string();
+        let text = format!("This disk holds the only complete copy of {name} ({bytes}): no other replica was in sync.");
+        let evacuate = CommandLine::evacuate().dir(&failed.path).to(Placeholder::Dir);
+        let next = format!("Copy it off the disk before you try anything else: {evacuate}");
+        let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text);
+        problems.push(problem.severity(Severity::Loss).partition(&name).next(next));
     }
     let bytes: Option<u64> = shared.iter().map(|lost| lost.bytes).sum();
     let fetched = match bytes {
@@ -206,20 +168,12 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPa
         ),
     };
     let age = facts.image.as_ref().map_or_else(String::new, |image| metadata_age(image.timestamp, facts.now));
-    problems.push(
-        Problem::new(
-            FindingCode::FailedDisk,
-            StartupEffect::Nothing,
-            format!(
-                "The disk held {}, {} without another in-sync replica ({age}). \
-                 Refetching the rest takes {fetched}",
-                counted(lost.len(), "partition"),
-                alone.len()
-            ),
-        )
-        .severity(Severity::Warning)
-        .dir(&failed.path),
+    let text = format!(
+        "The disk held {}, {} without another in-sync replica ({age}). Refetching the rest takes {fetched}",
+        counted(lost.len(), "partition"),
+        alone.len()
     );
+    problems.push(Problem::warning(FindingCode::FailedDisk, text));
     problems
 }
 
@@ -232,12 +186,8 @@ fn sizes_command(shared: &[&LostPartition]) -> String {
 
 /// Returns the configuration change that removes the dir before startup.
 fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
-    let left: Vec<String> = facts
-        .dirs
-        .iter()
-        .filter(|dir| dir.has_logs && dir.path != failed.path)
-        .map(|dir| dir.path.display().to_string())
-        .collect();
+    let others = facts.dirs.iter().filter(|dir| dir.has_logs && dir.path != failed.path);
+    let left: Vec<String> = others.map(|dir| dir.path.display().to_string()).collect();
     let line = facts.config.log_dirs_line.map_or_else(String::new, |line| format!(" line {line}"));
     let file =
         facts.config.file.as_ref().map_or_else(|| "server.properties".to_owned(), |file| file.display().to_string());
@@ -270,7 +220,7 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
     } else {
         next
     };
-    Problem::new(FindingCode::FailedDisk, at_startup, text).severity(Severity::Warning).dir(&failed.path).next(next)
+    Problem::new(FindingCode::FailedDisk, at_startup, text).severity(Severity::Warning).next(next)
 }
 
 /// Returns the steps that add a replacement disk to the broker.
@@ -281,7 +231,7 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) ->
     let setting = shell::quote(view.path(&failed.path));
     if !facts.config.is_kraft() {
         let text = "To replace the disk, make a file system and mount it at the same place. ZooKeeper mode has no format step.";
-        return Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text).dir(&failed.path).next(format!(
+        return Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text).next(format!(
             "Run mkdir -p {path} && chown {owner} {path}, put {setting} back into log.dirs and start the broker. \
                  It fetches the partitions that are assigned to it."
         ));
@@ -290,20 +240,17 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) ->
         "To replace the disk, make a file system, mount it at the same place, then run: {}",
         format_command(facts)
     );
-    Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text)
-        .severity(Severity::Routine)
-        .dir(&failed.path)
-        .next(format!(
-            "Run mkdir -p {path} && chown {owner} {path}, and put {setting} back into log.dirs. \
-             Format as {user}; dirs that are already formatted are not changed. Mount by UUID in \
-             fstab and start the broker. It fetches the partitions that are assigned to it."
-        ))
+    Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text).next(format!(
+        "Run mkdir -p {path} && chown {owner} {path}, and put {setting} back into log.dirs. \
+         Format as {user}; dirs that are already formatted are not changed. Mount by UUID in \
+         fstab and start the broker. It fetches the partitions that are assigned to it."
+    ))
 }
 
 /// Warns that the broker recreates partitions elsewhere, which conflicts with the old disk if it returns.
-fn recreated_partitions(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPartition]>) -> Option<Problem> {
+fn recreated_partitions(facts: &StartupFacts, lost: &[LostPartition]) -> Problem {
     let creates = if facts.version < RECREATES_BELOW { "creates" } else { "may create" };
-    let alone = lost?.iter().filter(|lost| lost.in_sync.is_empty()).count();
+    let alone = lost.iter().filter(|lost| lost.in_sync.is_empty()).count();
     let text = format!(
         "Kafka {} {creates} empty copies of a failed dir's leader partitions in another log dir \
          ({} without another replica). When the old disk is back, startup fails with \"Duplicate \
@@ -311,14 +258,11 @@ fn recreated_partitions(facts: &StartupFacts, failed: &LogDirFacts, lost: Option
         facts.version,
         counted(alone, "partition")
     );
-    Some(
-        Problem::new(FindingCode::FailedDisk, StartupEffect::Exits, text)
-            .severity(Severity::Warning)
-            .dir(&failed.path)
-            .next(
-                format!("Keep the copy on the old disk if nothing was written to the new one. {} shows which copy is empty, and --fix renames it to -stray.", CommandLine::preflight()),
-            ),
-    )
+    Problem::new(FindingCode::FailedDisk, StartupEffect::Exits, text).severity(Severity::Warning).next(format!(
+        "Keep the copy on the old disk if nothing was written to the new one. {} shows which copy is empty, and --fix \
+         renames it to -stray.",
+        CommandLine::preflight()
+    ))
 }
 
 /// A log dir that is still in use although some of its partitions were evacuated.
@@ -335,10 +279,8 @@ fn stamps(log: &PartitionFacts) -> Vec<FileStamp> {
     log.entries.iter().map(stamp).collect()
 }
 
-/// Returns the log dirs whose evacuation has begun.
 pub(crate) fn evacuated(facts: &StartupFacts) -> Vec<Evacuated<'_>> {
-    let sources = facts.dirs.iter();
-    sources.filter_map(|source| evacuation_progress(facts, source)).collect()
+    facts.dirs.iter().filter_map(|source| evacuation_progress(facts, source)).collect()
 }
 
 /// Returns which partitions of `source` have a matching copy, or `None` if none has. Marker files show the targets.
@@ -442,8 +384,7 @@ fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) 
         Some(volume) if volume.read_only => offline(facts, source),
         _ => StartupEffect::Exits,
     };
-    let problem = Problem::new(FindingCode::DuplicatePartition, effect, text);
-    problem.dir(source).next(next)
+    Problem::new(FindingCode::DuplicatePartition, effect, text).dir(source).next(next)
 }
 
 /// How the broker sees this host. The default is that of a broker without a container.

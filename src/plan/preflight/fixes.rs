@@ -18,32 +18,36 @@ use crate::terms::Order;
 /// The parts of a fix plan that do not come from the problems.
 #[derive(Debug, Clone)]
 pub(crate) struct FixInputs {
-    /// How the Kafka version was determined.
     pub version_source: String,
     pub is_version_guessed: bool,
     /// The directory in which replaced files are saved.
     pub quarantine: Option<PathBuf>,
 }
 
-/// Plans all fixes of `problems`. Log dirs and partitions without a fix stay unchanged.
-pub(crate) fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs) -> RecoveryPlan {
-    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.state == DirListing::Listed);
-    RecoveryPlan {
-        schema: 1,
-        act: PlanKind::Mend,
-        kafka_version: facts.version,
-        version_source: inputs.version_source,
-        is_version_guessed: inputs.is_version_guessed,
-        now: facts.now,
-        hand_over: HandOver::None,
-        quarantine: inputs.quarantine,
-        undoes: None,
-        beside_broker: false,
-        log_dirs: dirs.map(|dir| dir_plan(dir, problems)).collect(),
+impl FixInputs {
+    pub(crate) fn into_plan(self, kind: PlanKind, facts: &StartupFacts, log_dirs: Vec<LogDirPlan>) -> RecoveryPlan {
+        RecoveryPlan {
+            schema: 1,
+            act: kind,
+            kafka_version: facts.version,
+            version_source: self.version_source,
+            is_version_guessed: self.is_version_guessed,
+            now: facts.now,
+            hand_over: HandOver::None,
+            quarantine: self.quarantine,
+            undoes: None,
+            beside_broker: false,
+            log_dirs,
+        }
     }
 }
 
-/// Plans the fixes of `problems` that are in `dir`.
+/// Plans all fixes of `problems`. Log dirs and partitions without a fix stay unchanged.
+pub(crate) fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs) -> RecoveryPlan {
+    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.state == DirListing::Listed);
+    inputs.into_plan(PlanKind::Mend, facts, dirs.map(|dir| dir_plan(dir, problems)).collect())
+}
+
 pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
     let mut repairs: Vec<DirRepair> = Vec::new();
     let mut steps: BTreeMap<&str, Vec<Step>> = BTreeMap::new();
@@ -52,9 +56,7 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
         for fix in &problem.fixes {
             match (fix, &problem.partition) {
                 (Fix::Dir(repair), _) => repairs.push(repair.clone()),
-                (Fix::Log(step), Some(name)) => {
-                    steps.entry(name.as_str()).or_default().push(step.clone());
-                }
+                (Fix::Log(step), Some(name)) => steps.entry(name).or_default().push(step.clone()),
                 (Fix::Log(_), None) => {}
             }
         }
@@ -92,13 +94,10 @@ fn log_plan(log: &PartitionFacts, steps: Option<Vec<Step>>) -> PartitionPlan {
     let is_repaired = !steps.is_empty();
     let verdict = if is_repaired { Verdict::Mend } else { Verdict::Skipped { why: "nothing to repair".to_owned() } };
     let partition = log.parsed.partition().cloned();
+    let segments = log.segments().into_iter();
     PartitionPlan {
         steps,
-        segments: log
-            .segments()
-            .iter()
-            .map(|segment| SegmentSummary::unread(segment.base_offset, segment.bytes))
-            .collect(),
+        segments: segments.map(|segment| SegmentSummary::unread(segment.base_offset, segment.bytes)).collect(),
         stamps: if is_repaired { log.entries.iter().map(stamp).collect() } else { Vec::new() },
         ..PartitionPlan::of(log.dir_name.clone(), partition, verdict)
     }

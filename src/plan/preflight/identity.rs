@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::access::unwritable;
-use super::facts::{DirListing, LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
+use super::facts::{DirListing, LogDirFacts, SmallFile, StartupFacts};
 use super::metadata_log::{LogContents, MetadataLogFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{DirName, META_PROPERTIES};
@@ -19,10 +19,6 @@ use crate::terms::{CommandLine, KafkaVersion, Uuid, shell};
 
 /// Kafka reserves the directory ids below this number.
 const RESERVED_DIRECTORY_IDS: u128 = 100;
-
-fn parsed(dir: &LogDirFacts) -> Option<MetaProperties> {
-    MetaProperties::parse(dir.meta.bytes()?).ok()
-}
 
 /// Reports each `meta.properties` that Kafka rejects. Its fix may restore the file from ids outside the log dirs.
 pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
@@ -53,8 +49,7 @@ pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
         };
         let line = dir.meta.bytes().and_then(line_of);
         // A dedicated controller has only the metadata log.
-        let holds_logs =
-            dir.logs().next().is_some() || dir.has_logs && dir.partitions.iter().any(PartitionFacts::is_metadata_log);
+        let holds_logs = dir.logs().next().is_some() || dir.has_logs && dir.metadata_log().is_some();
         let restored = if dir.meta == SmallFile::Missing && !holds_logs { None } else { ids.restore(dir) };
         let (fix, sources) = restored.unzip();
         let next = match (sources, &dir.meta) {
@@ -84,15 +79,8 @@ pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
                 format_command(facts)
             ),
         };
-        problems.push(
-            Problem::new(FindingCode::MetaProperties, at_startup, text)
-                .caused_by(dir.meta.error())
-                .dir(&dir.path)
-                .file(META_PROPERTIES)
-                .line(line)
-                .next(next)
-                .fix(fix),
-        );
+        let problem = Problem::new(FindingCode::MetaProperties, at_startup, text).caused_by(dir.meta.error());
+        problems.push(problem.dir(&dir.path).file(META_PROPERTIES).line(line).next(next).fix(fix));
     }
     problems
 }
@@ -100,7 +88,7 @@ pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
 /// Describes how Kafka exits on a file without a node id. In ZooKeeper mode it writes the file again, but before 3.7
 /// only if the other log dirs have no different one.
 fn without_node_id(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<String> {
-    let mut all = facts.dirs.iter().filter_map(parsed);
+    let mut all = facts.dirs.iter().filter_map(LogDirFacts::meta_properties);
     let error = if facts.config.is_kraft() {
         "Error: node ID not found"
     } else if facts.version < KafkaVersion::new(3, 7, 0) && all.any(|meta| meta.node_id.is_some()) {
@@ -142,12 +130,8 @@ fn empty_dir_step(facts: &StartupFacts, dir: &LogDirFacts, chown: Option<String>
 
 /// Returns the command that formats a new, empty log dir of this broker.
 pub(super) fn format_command(facts: &StartupFacts) -> String {
-    let cluster = facts
-        .dirs
-        .iter()
-        .filter_map(parsed)
-        .find_map(|meta| meta.cluster_id)
-        .unwrap_or_else(|| "CLUSTER_ID".to_owned());
+    let cluster = facts.dirs.iter().find_map(|dir| dir.meta_properties()?.cluster_id);
+    let cluster = cluster.unwrap_or_else(|| "CLUSTER_ID".to_owned());
     let config = facts.config.file.as_ref();
     let config = config.map_or_else(|| "server.properties".to_owned(), shell::quote);
     // As a word of its own, an id that starts with a dash would be taken for an option.
@@ -170,8 +154,11 @@ fn line_of(bytes: &[u8]) -> Option<usize> {
         Err(MetaPropertiesError::DirectoryId(_)) => "directory.id",
         _ => return None,
     };
-    let properties = Properties::parse(bytes).ok()?;
-    properties.property(key).map(|property| property.line)
+    line_of_key(bytes, key)
+}
+
+fn line_of_key(bytes: &[u8], key: &str) -> Option<usize> {
+    Some(Properties::parse(bytes).ok()?.property(key)?.line)
 }
 
 /// Returns the value if all are equal.
@@ -184,32 +171,18 @@ pub(crate) fn agreed<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Optio
 /// Compares the ids of all dirs with each other and with the configuration.
 pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
     let metas: Vec<(&LogDirFacts, MetaProperties)> =
-        facts.dirs.iter().filter_map(|dir| Some((dir, parsed(dir)?))).collect();
-    let table = || {
-        let rows: Vec<String> = metas
-            .iter()
-            .map(|(dir, meta)| {
-                format!(
-                    "{}: cluster {}, node {}",
-                    dir.path.display(),
-                    meta.cluster_id.as_deref().unwrap_or("unknown"),
-                    meta.node_id.map_or_else(|| "unknown".to_owned(), |id| id.to_string())
-                )
-            })
-            .collect();
-        rows.join("; ")
+        facts.dirs.iter().filter_map(|dir| Some((dir, dir.meta_properties()?))).collect();
+    let row = |(dir, meta): &(&LogDirFacts, MetaProperties)| {
+        let cluster = meta.cluster_id.as_deref().unwrap_or("unknown");
+        let node = meta.node_id.map_or_else(|| "unknown".to_owned(), |id| id.to_string());
+        format!("{}: cluster {cluster}, node {node}", dir.path.display())
     };
+    let table = || metas.iter().map(row).collect::<Vec<_>>().join("; ");
     let mut problems = Vec::new();
-    let at = |dir: &LogDirFacts, text: String, next: String, key: &str| {
-        let line = dir.meta.bytes().and_then(|bytes| {
-            let properties = Properties::parse(bytes).ok()?;
-            properties.property(key).map(|property| property.line)
-        });
-        Problem::new(FindingCode::IdentityMismatch, StartupEffect::Exits, text)
-            .dir(&dir.path)
-            .file(META_PROPERTIES)
-            .line(line)
-            .next(next)
+    let at = |dir: &LogDirFacts, text: String, next: &str, key: &str| {
+        let line = dir.meta.bytes().and_then(|bytes| line_of_key(bytes, key));
+        let problem = Problem::new(FindingCode::IdentityMismatch, StartupEffect::Exits, text);
+        problem.dir(&dir.path).file(META_PROPERTIES).line(line).next(next)
     };
     let mut clusters = metas.iter().filter_map(|(dir, meta)| Some((dir, meta.cluster_id.as_ref()?)));
     if let Some((_, first)) = clusters.next() {
@@ -219,7 +192,7 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
                  \"Invalid cluster.id\" ({}).",
                 table()
             );
-            let next = "Find out which disk belongs to another cluster. Do not edit the ids.".to_owned();
+            let next = "Find out which disk belongs to another cluster. Do not edit the ids.";
             problems.push(at(dir, text, next, "cluster.id"));
         }
     }
@@ -231,9 +204,7 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
                      \"Stored node id {id} doesn't match previous node id {node}\" ({}).",
                     table()
                 );
-                let next = "Start the broker that these disks belong to, or correct node.id in \
-                     server.properties."
-                    .to_owned();
+                let next = "Start the broker that these disks belong to, or correct node.id in server.properties.";
                 problems.push(at(dir, text, next, "node.id"));
             }
         }
@@ -244,7 +215,7 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
             let text = format!(
                 "directory.id {id} is one of the ids that Kafka reserves, and the broker does not start with it."
             );
-            let next = "Remove the directory.id line. The broker writes a new id at startup.".to_owned();
+            let next = "Remove the directory.id line. The broker writes a new id at startup.";
             problems.push(at(dir, text, next, "directory.id"));
         } else if let Some(first) = seen.insert(id, dir) {
             let text = format!(
@@ -252,7 +223,7 @@ pub(super) fn ids(facts: &StartupFacts) -> Vec<Problem> {
                  will exit with \"Duplicate directory ID\".",
                 first.path.display()
             );
-            let next = format!(
+            let next = &format!(
                 "To keep the clone, remove the directory.id line from {}. Kafka writes a new id \
                  at startup, and no data is lost.",
                 dir.path.join(META_PROPERTIES).display()
@@ -274,7 +245,7 @@ pub(crate) struct ClusterIdTrace {
 }
 
 fn has_cluster_id(dir: &LogDirFacts) -> bool {
-    parsed(dir).is_some_and(|meta| meta.cluster_id.is_some())
+    dir.meta_properties().is_some_and(|meta| meta.cluster_id.is_some())
 }
 
 /// Checks whether a KRaft node has data, but has lost the cluster id of every log dir. An unreadable file is not lost.
@@ -329,7 +300,8 @@ impl KnownIds<'_> {
     /// them.
     fn by_other_dirs(&self, dir: &LogDirFacts) -> Option<MetaProperties> {
         let facts = self.facts;
-        let others: Vec<_> = facts.dirs.iter().filter(|other| other.path != dir.path).filter_map(parsed).collect();
+        let others = facts.dirs.iter().filter(|other| other.path != dir.path);
+        let others: Vec<_> = others.filter_map(LogDirFacts::meta_properties).collect();
         let cluster_id = agreed(others.iter().filter_map(|meta| meta.cluster_id.clone()))?;
         let node_id = agreed(others.iter().filter_map(|meta| meta.node_id))?;
         if facts.config.node_id.is_some_and(|id| id != node_id) {
@@ -427,12 +399,8 @@ fn registered_directory_id(
         let DirName::Normal(partition) = &log.parsed else {
             continue;
         };
-        let Some(of_partition) = image.partition(partition) else {
-            continue;
-        };
-        let at = of_partition.replicas.iter().position(|id| *id == node_id);
-        if let Some(id) = at.and_then(|at| of_partition.directories.get(at)) {
-            *votes.entry(*id).or_default() += 1;
+        if let Some(id) = image.partition(partition).and_then(|state| state.directory_of(node_id)) {
+            *votes.entry(id).or_default() += 1;
         }
     }
     let registered: Vec<Uuid> = image.broker(node_id).map_or_default(|broker| broker.log_dirs.clone());
@@ -444,9 +412,7 @@ fn registered_directory_id(
         return Some(id);
     }
     // Another dir that has lost its file could be the owner of the remaining id.
-    let has_rival = facts
-        .dirs
-        .iter()
-        .any(|other| other.path != dir.path && other.logs().next().is_some() && !has_cluster_id(other));
+    let is_rival = |other: &LogDirFacts| other.logs().next().is_some() && !has_cluster_id(other);
+    let has_rival = facts.dirs.iter().any(|other| other.path != dir.path && is_rival(other));
     if has_rival { None } else { agreed(registered.into_iter().filter(|id| !taken(id))) }
 }

@@ -2,18 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use super::checkpoints::CHECKPOINTS;
+use super::access::owner_of;
 use super::facts::{EntryFacts, LockFacts, LogDirFacts, PartitionFacts, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
-use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES,
-    PartitionFile, RECOVERY_POINT_CHECKPOINT,
-};
-use crate::format::leader_epoch_checkpoint;
-use crate::format::meta_properties::MetaProperties;
+use crate::format::file_name::{DirName, FileKind, META_PROPERTIES, PartitionFile};
 use crate::format::quantity::{counted, size_text};
 use crate::log::FindingCode;
 use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
-use crate::plan::{DirRepair, EntryKind, FileOwner};
+use crate::plan::{DirRepair, EntryKind};
 use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition};
 
 /// Reports entries that Kafka opens as files but that are not regular files.
@@ -39,14 +36,7 @@ pub(super) fn not_a_file(facts: &StartupFacts) -> Vec<Problem> {
                 problems.push(no_file(entry, at_startup).dir(&dir.path).partition(&log.dir_name).file(&entry.name));
             }
         }
-        for name in [
-            META_PROPERTIES,
-            ".lock",
-            RECOVERY_POINT_CHECKPOINT,
-            LOG_START_CHECKPOINT,
-            HIGH_WATERMARK_CHECKPOINT,
-            CLEANER_CHECKPOINT,
-        ] {
+        for name in [META_PROPERTIES, ".lock"].into_iter().chain(CHECKPOINTS) {
             if let Some(entry) = dir.entry(name)
                 && entry.kind != EntryKind::File
             {
@@ -63,12 +53,8 @@ fn no_file(entry: &EntryFacts, at_startup: StartupEffect) -> Problem {
         EntryKind::Dir => "a directory",
         EntryKind::File | EntryKind::Other => "a special file",
     };
-    Problem::new(
-        FindingCode::NotAFile,
-        at_startup,
-        format!("{} is {kind}, but Kafka expects a regular file. {}.", entry.name, effect_text(at_startup)),
-    )
-    .next("Move it out of the log dir.")
+    let text = format!("{} is {kind}, but Kafka expects a regular file. {}.", entry.name, effect_text(at_startup));
+    Problem::new(FindingCode::NotAFile, at_startup, text).next("Move it out of the log dir.")
 }
 
 /// Reports directories in a log dir that are not named like a partition.
@@ -111,56 +97,34 @@ fn foreign_dir(dir: &LogDirFacts, entry: &EntryFacts) -> Problem {
     let fix = (is_fsck && is_empty).then(|| {
         Fix::Dir(DirRepair::RemoveDir {
             name: entry.name.clone(),
-            owner: FileOwner {
-                uid: entry.access.uid,
-                gid: entry.access.gid,
-                mode: entry.access.mode,
-                attributes: Vec::new(),
-            },
+            owner: owner_of(entry.access),
             reason: "Kafka takes it for a partition directory".to_owned(),
         })
     });
-    Problem::new(
-        FindingCode::ForeignName,
-        StartupEffect::Exits,
-        format!(
-            "Directory \"{}\"{holds} is not a partition. Kafka will exit with \"Found directory … \
-             is not in the form of topic-partition\".",
-            entry.name
-        ),
-    )
-    .dir(&dir.path)
-    .file(&entry.name)
-    .next(next)
-    .fix(fix)
+    let name = &entry.name;
+    let text = format!(
+        "Directory \"{name}\"{holds} is not a partition. Kafka will exit with \"Found directory … is not in the form \
+         of topic-partition\"."
+    );
+    Problem::new(FindingCode::ForeignName, StartupEffect::Exits, text).dir(&dir.path).file(name).next(next).fix(fix)
 }
 
 /// Reports files that have a segment suffix but no offset in their name.
 pub(super) fn file_names(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for dir in &facts.dirs {
-        for log in dir.logs() {
-            for entry in &log.entries {
-                let is_bad = PartitionFile::parse(&entry.name) == PartitionFile::BadNumber;
-                if !is_bad || entry.kind == EntryKind::Dir || guarded_segment(&entry.name).is_some() {
-                    continue;
-                }
-                problems.push(
-                    Problem::new(
-                        FindingCode::ForeignName,
-                        StartupEffect::Exits,
-                        format!(
-                            "{} has a segment suffix but no offset in its name. Kafka will exit \
-                             with a NumberFormatException that does not name the file.",
-                            entry.name
-                        ),
-                    )
-                    .dir(&dir.path)
-                    .partition(&log.dir_name)
-                    .file(&entry.name)
-                    .next("Move it out of the log dir."),
-                );
+    for (dir, log) in facts.logs() {
+        for entry in &log.entries {
+            let is_bad = PartitionFile::parse(&entry.name) == PartitionFile::BadNumber;
+            if !is_bad || entry.kind == EntryKind::Dir || guarded_segment(&entry.name).is_some() {
+                continue;
             }
+            let name = &entry.name;
+            let text = format!(
+                "{name} has a segment suffix but no offset in its name. Kafka will exit with a NumberFormatException \
+                 that does not name the file."
+            );
+            let problem = Problem::new(FindingCode::ForeignName, StartupEffect::Exits, text).dir(&dir.path);
+            problems.push(problem.partition(&log.dir_name).file(name).next("Move it out of the log dir."));
         }
     }
     problems
@@ -169,13 +133,11 @@ pub(super) fn file_names(facts: &StartupFacts) -> Vec<Problem> {
 /// Reports the files with which an interrupted compaction keeps Kafka from starting.
 pub(super) fn compaction_guards(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for dir in &facts.dirs {
-        for log in dir.logs() {
-            for entry in log.entries.iter().filter(|entry| guarded_segment(&entry.name).is_some()) {
-                let finding = unfinished_compaction(&entry.name);
-                let problem = Problem::new(finding.code, StartupEffect::Exits, finding.text).next(finding.next);
-                problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(&entry.name));
-            }
+    for (dir, log) in facts.logs() {
+        for entry in log.entries.iter().filter(|entry| guarded_segment(&entry.name).is_some()) {
+            let finding = unfinished_compaction(&entry.name);
+            let problem = Problem::new(finding.code, StartupEffect::Exits, finding.text).next(finding.next);
+            problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(&entry.name));
         }
     }
     problems
@@ -196,16 +158,13 @@ pub(crate) fn duplicates<T>(dirs: impl Iterator<Item = (DirName, T)>) -> Vec<(To
         };
         places.entry(key).or_default().push(copy);
     }
-    places
-        .into_iter()
-        .filter(|(_, copies)| copies.len() > 1)
-        .map(|((_, partition), copies)| (partition, copies))
-        .collect()
+    places.retain(|_, copies| copies.len() > 1);
+    places.into_iter().map(|((_, partition), copies)| (partition, copies)).collect()
 }
 
 /// Reports each duplicate partition, with the differences between its copies.
 pub(super) fn duplicate_partitions(facts: &StartupFacts) -> Vec<Problem> {
-    let all = facts.dirs.iter().flat_map(|dir| dir.logs().map(move |log| (log.parsed.clone(), (dir, log))));
+    let all = facts.logs().map(|(dir, log)| (log.parsed.clone(), (dir, log)));
     // A move ends with two renames, and both copies have the same name between them. A log dir that has failed is not
     // locked, so the copies that Kafka makes for it are still reported.
     let is_online = |copy: &PartitionCopy<'_>| matches!(copy.0.lock, LockFacts::Held(_));
@@ -259,38 +218,20 @@ fn duplicate_problem(
     };
     // Attach the problem to the dir that the fix changes.
     let (dir, log) = fixes.first().map_or((*last_dir, *last), |((dir, log), _)| (*dir, *log));
-    Some(
-        Problem::new(
-            FindingCode::DuplicatePartition,
-            StartupEffect::Exits,
-            format!(
-                "{partition} is in {} log dirs: {}. Kafka will exit with \"Duplicate log \
-                 directories\" while loading.",
-                copies.len(),
-                descriptions.join("; ")
-            ),
-        )
-        .dir(&dir.path)
-        .partition(&log.dir_name)
-        .next(next)
-        .fix(fixes.into_iter().filter(|((of, _), _)| of.path == dir.path).map(|(_, repair)| Fix::Dir(repair))),
-    )
-}
-
-fn last_segment(log: &PartitionFacts) -> Option<(Offset, u64, i64)> {
-    let segments = log.segments();
-    let last = segments.last()?;
-    Some((last.base_offset, last.bytes, last.mtime_ns))
-}
-
-fn last_epoch(log: &PartitionFacts) -> Option<i32> {
-    let entries = leader_epoch_checkpoint::parse(log.epochs.bytes()?).ok()?;
-    entries.last().map(|entry| entry.epoch.0)
+    let text = format!(
+        "{partition} is in {} log dirs: {}. Kafka will exit with \"Duplicate log directories\" while loading.",
+        copies.len(),
+        descriptions.join("; ")
+    );
+    let fixes = fixes.into_iter().filter(|((of, _), _)| of.path == dir.path).map(|(_, repair)| Fix::Dir(repair));
+    let problem = Problem::new(FindingCode::DuplicatePartition, StartupEffect::Exits, text);
+    Some(problem.dir(&dir.path).partition(&log.dir_name).next(next).fix(fixes))
 }
 
 fn describe_copy((dir, log): PartitionCopy<'_>) -> String {
-    let (base, bytes, mtime_ns) = last_segment(log).unwrap_or((Offset(0), 0, 0));
-    let epoch = last_epoch(log).map_or_else(|| "none".to_owned(), |epoch| epoch.to_string());
+    let last = log.segments().pop();
+    let (base, bytes, mtime_ns) = last.map_or((Offset(0), 0, 0), |last| (last.base_offset, last.bytes, last.mtime_ns));
+    let epoch = log.last_epoch().map_or_else(|| "none".to_owned(), |entry| entry.epoch.0.to_string());
     format!(
         "{} has {} (last segment: base offset {base}, {}, modified {}; last leader epoch {epoch})",
         dir.path.display(),
@@ -303,8 +244,8 @@ fn describe_copy((dir, log): PartitionCopy<'_>) -> String {
 /// Returns the copy with the highest epoch, then the latest segment. Returns `None` for a tie.
 fn newest_copy<'a>(copies: &[PartitionCopy<'a>]) -> Option<PartitionCopy<'a>> {
     let key = |(_, log): &PartitionCopy<'_>| {
-        let last = last_segment(log).map(|(base, bytes, _)| (base, bytes));
-        (last_epoch(log), last)
+        let last = log.segments().pop().map(|last| (last.base_offset, last.bytes));
+        (log.last_epoch().map(|entry| entry.epoch), last)
     };
     let best = copies.iter().max_by_key(|copy| key(copy))?;
     let equal = copies.iter().filter(|copy| key(copy) == key(best)).count();
@@ -317,14 +258,8 @@ fn assigned_dir<'a>(
     partition: &TopicPartition,
     copies: &[PartitionCopy<'a>],
 ) -> Option<&'a LogDirFacts> {
-    let of_partition = facts.image.as_ref()?.partition(partition)?;
-    let node = facts.config.node_id?;
-    let at = of_partition.replicas.iter().position(|id| *id == node)?;
-    let id = of_partition.directories.get(at)?;
-    copies.iter().map(|(dir, _)| *dir).find(|dir| {
-        let meta = dir.meta.bytes().map(MetaProperties::parse);
-        matches!(meta, Some(Ok(meta)) if meta.directory_id == Some(*id))
-    })
+    let id = facts.image.as_ref()?.partition(partition)?.directory_of(facts.config.node_id?)?;
+    copies.iter().map(|(dir, _)| *dir).find(|dir| dir.directory_id() == Some(id))
 }
 
 /// Returns the repair that gives an empty copy `suffix`. Kafka ignores a `-stray` dir and deletes a `-delete` dir.

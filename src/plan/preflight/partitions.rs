@@ -1,13 +1,13 @@
 //! The preflight rules for the files in partition directories. From names, sizes and small files they predict how
 //! Kafka's startup reacts to a bad `partition.metadata`, to missing segments or indexes, and to stale files.
 
-use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
+use super::sources::not_checked;
+use super::facts::{PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};
 use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, segment_file_name};
-use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::{PartitionMetadataError, PartitionMetadataFile};
 use crate::format::quantity::{counted, size_text};
-use crate::log::FindingCode;
+use crate::log::{FindingCode, GapSearch, Severity};
 use crate::plan::{Quarantine, Step, StepAction, StepContent};
 use crate::terms::{CommandLine, Uuid};
 
@@ -19,52 +19,37 @@ const CLOCK_SLACK_MS: i64 = 3_600_000;
 /// Reports each `partition.metadata` that Kafka cannot read.
 pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for dir in &facts.dirs {
-        for log in dir.logs() {
-            let (at_startup, text) = match &log.metadata {
-                SmallFile::Missing => continue,
-                SmallFile::Unreadable(cause) => (offline(facts, &dir.path), cause.to_string()),
-                SmallFile::Bytes(bytes) => match PartitionMetadataFile::parse(bytes) {
-                    Ok(_) => continue,
-                    Err(error) if error.is_fatal() => (StartupEffect::Exits, error.to_string()),
-                    Err(error) => (offline(facts, &dir.path), error.to_string()),
-                },
-            };
-            let line = log.metadata.bytes().and_then(|bytes| match PartitionMetadataFile::parse(bytes) {
-                Err(
-                    PartitionMetadataError::MissingLine { number }
-                    | PartitionMetadataError::MalformedLine { number, .. },
-                ) => Some(number),
-                Err(PartitionMetadataError::TopicId(_) | PartitionMetadataError::ZeroTopicId) => Some(2),
-                _ => None,
-            });
-            let fix = write_metadata(facts, log);
-            let next = match &fix {
-                Some(_) => &format!(
-                    "Run {} to write the file from the cluster metadata on \
-                     this host.",
-                    CommandLine::preflight().fix()
-                ),
-                None => {
-                    "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe."
-                }
-            };
-            problems.push(
-                Problem::new(
-                    FindingCode::PartitionMetadata,
-                    at_startup,
-                    format!("{text}. {}.", effect_text(at_startup)),
-                )
-                .dir(&dir.path)
-                .partition(&log.dir_name)
-                .file(PARTITION_METADATA)
-                .line(line)
-                .next(next)
-                .fix(fix),
-            );
-        }
+    for (dir, log) in facts.logs() {
+        let (at_startup, cause, line) = match &log.metadata {
+            SmallFile::Missing => continue,
+            SmallFile::Unreadable(cause) => (offline(facts, &dir.path), cause.to_string(), None),
+            SmallFile::Bytes(bytes) => match PartitionMetadataFile::parse(bytes) {
+                Ok(_) => continue,
+                Err(error) if error.is_fatal() => (StartupEffect::Exits, error.to_string(), line_of(&error)),
+                Err(error) => (offline(facts, &dir.path), error.to_string(), line_of(&error)),
+            },
+        };
+        let fix = write_metadata(facts, log);
+        let next = if fix.is_some() {
+            &format!("Run {} to write the file from the cluster metadata on this host.", CommandLine::preflight().fix())
+        } else {
+            "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe."
+        };
+        let text = format!("{cause}. {}.", effect_text(at_startup));
+        let problem = Problem::new(FindingCode::PartitionMetadata, at_startup, text).next(next).fix(fix);
+        problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(PARTITION_METADATA).line(line));
     }
     problems
+}
+
+fn line_of(error: &PartitionMetadataError) -> Option<usize> {
+    match *error {
+        PartitionMetadataError::MissingLine { number } | PartitionMetadataError::MalformedLine { number, .. } => {
+            Some(number)
+        }
+        PartitionMetadataError::TopicId(_) | PartitionMetadataError::ZeroTopicId => Some(2),
+        _ => None,
+    }
 }
 
 /// Returns the topic id from the cluster metadata, unless the assignment or the leader epochs contradict it.
@@ -78,12 +63,7 @@ pub(super) fn expected_topic_id(facts: &StartupFacts, log: &PartitionFacts) -> O
         return None;
     }
     // Epochs restart when a topic is recreated, so a higher local epoch belongs to an earlier topic.
-    let last = log
-        .epochs
-        .bytes()
-        .and_then(|bytes| leader_epoch_checkpoint::parse(bytes).ok())
-        .and_then(|entries| entries.last().copied());
-    if last.is_some_and(|last| last.epoch > of_partition.leader_epoch) {
+    if log.last_epoch().is_some_and(|last| last.epoch > of_partition.leader_epoch) {
         return None;
     }
     image.topic(&partition.topic)?.assigned_id()
@@ -106,50 +86,43 @@ pub(super) fn write_metadata(facts: &StartupFacts, log: &PartitionFacts) -> Opti
 /// Reports segments that are too large, emptied or missing.
 pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for dir in &facts.dirs {
-        for log in dir.logs() {
-            let segments = log.segments();
-            let emptied = log.emptied_segments();
-            for segment in &segments {
-                let file = segment_file_name(segment.base_offset, FileKind::Log);
-                let problem = if segment.bytes > MAX_SEGMENT {
-                    let text = format!(
-                        "{file} has {} bytes, above the segment limit of {MAX_SEGMENT}. Kafka \
-                         will exit at startup.",
-                        segment.bytes
-                    );
-                    Problem::new(FindingCode::SegmentTooLarge, StartupEffect::Exits, text).next(
-                        "Kafka did not write this file. Find out what did, and restore the segment from a backup.",
-                    )
-                } else if emptied.binary_search_by_key(&segment.base_offset, |emptied| emptied.0).is_ok() {
-                    let text = format!(
-                        "{file} has lost its records: it is empty, but later \
-                         segments exist. Kafka will load it without a warning."
-                    );
-                    Problem::new(FindingCode::SegmentEmptied, StartupEffect::Nothing, text)
-                        .severity(crate::log::Severity::Loss)
-                } else {
-                    continue;
-                };
-                problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(file));
-            }
-            problems.extend(log.gaps.unread_text().map(|text| {
-                Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text)
-                    .next(crate::log::GapSearch::NEXT)
-                    .dir(&dir.path)
-                    .partition(&log.dir_name)
-            }));
-            for gap in &log.gaps.gaps {
-                let file = segment_file_name(gap.after, FileKind::Log);
-                // These records are already lost. Startup loses nothing more.
-                let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, gap.message())
-                    .severity(crate::log::Severity::Warning);
-                problem.finding.offset = Some(gap.from);
-                problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(file));
-            }
-            if let Some(cause) = &log.unreadable {
-                problems.push(unreadable(facts, &dir.path, cause).partition(&log.dir_name));
-            }
+    for (dir, log) in facts.logs() {
+        let segments = log.segments();
+        let emptied = log.emptied_segments();
+        for segment in &segments {
+            let file = segment_file_name(segment.base_offset, FileKind::Log);
+            let problem = if segment.bytes > MAX_SEGMENT {
+                let text = format!(
+                    "{file} has {} bytes, above the segment limit of {MAX_SEGMENT}. Kafka \
+                     will exit at startup.",
+                    segment.bytes
+                );
+                Problem::new(FindingCode::SegmentTooLarge, StartupEffect::Exits, text).next(
+                    "Kafka did not write this file. Find out what did, and restore the segment from a backup.",
+                )
+            } else if emptied.binary_search_by_key(&segment.base_offset, |emptied| emptied.0).is_ok() {
+                let text = format!(
+                    "{file} has lost its records: it is empty, but later \
+                     segments exist. Kafka will load it without a warning."
+                );
+                Problem::new(FindingCode::SegmentEmptied, StartupEffect::Nothing, text).severity(Severity::Loss)
+            } else {
+                continue;
+            };
+            problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(file));
+        }
+        if let Some(text) = log.gaps.unread_text() {
+            problems.push(not_checked(text).next(GapSearch::NEXT).dir(&dir.path).partition(&log.dir_name));
+        }
+        for gap in &log.gaps.gaps {
+            let file = segment_file_name(gap.after, FileKind::Log);
+            // These records are already lost. Startup loses nothing more.
+            let mut problem = Problem::warning(FindingCode::SegmentMissing, gap.message());
+            problem.finding.offset = Some(gap.from);
+            problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(file));
+        }
+        if let Some(cause) = &log.unreadable {
+            problems.push(unreadable(facts, &dir.path, cause).partition(&log.dir_name));
         }
     }
     problems
@@ -184,15 +157,11 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
             counted(count, "segment"),
             size_text(bytes)
         );
-        problems.push(
-            Problem::new(FindingCode::IndexMissing, StartupEffect::TakesLonger, text).dir(&dir.path).file(first).next(
-                format!(
-                    "After an unclean shutdown, {} rebuilds the indexes that Kafka \
-                     would, using all cores.",
-                    CommandLine::recover()
-                ),
-            ),
-        );
+        let recover = CommandLine::recover();
+        let next =
+            format!("After an unclean shutdown, {recover} rebuilds the indexes that Kafka would, using all cores.");
+        let problem = Problem::new(FindingCode::IndexMissing, StartupEffect::TakesLonger, text);
+        problems.push(problem.dir(&dir.path).file(first).next(next));
     }
     problems
 }
@@ -201,6 +170,7 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
 pub(super) fn leftovers(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
+        let stale = |text| Problem::new(FindingCode::Leftover, StartupEffect::Nothing, text).dir(&dir.path);
         for (what, is_one, effect) in [
             (
                 "-delete",
@@ -220,12 +190,10 @@ pub(super) fn leftovers(facts: &StartupFacts) -> Vec<Problem> {
         ] {
             let of_kind: Vec<&PartitionFacts> =
                 dir.logs().filter(|log| is_one(&log.parsed) && !log.parsed.is_too_new_for(facts.version)).collect();
-            if of_kind.is_empty() {
-                continue;
-            }
+            let Some(first) = of_kind.first() else { continue };
             let bytes: u64 = of_kind.iter().map(|log| log.bytes()).sum();
             let text = format!("{} ({}). {effect}.", counted(of_kind.len(), &format!("{what} dir")), size_text(bytes));
-            problems.push(leftover(dir, text, of_kind.first().map(|log| log.dir_name.as_str())));
+            problems.push(stale(text).file(&first.dir_name));
         }
         let files = dir.logs().flat_map(|log| &log.entries).filter(|entry| {
             matches!(
@@ -241,29 +209,18 @@ pub(super) fn leftovers(facts: &StartupFacts) -> Vec<Problem> {
                 counted(count, "stale file"),
                 size_text(bytes)
             );
-            problems.push(leftover(dir, text, None));
+            problems.push(stale(text));
         }
     }
     problems.extend(clock(facts));
     problems
 }
 
-fn leftover(dir: &LogDirFacts, text: String, file: Option<&str>) -> Problem {
-    let problem = Problem::new(FindingCode::Leftover, StartupEffect::Nothing, text).dir(&dir.path);
-    match file {
-        Some(file) => problem.file(file),
-        None => problem,
-    }
-}
-
 /// Reports a clock that is earlier than the newest file's modification time.
 fn clock(facts: &StartupFacts) -> Option<Problem> {
     let now = facts.host.clock?;
-    let logs = facts.dirs.iter().flat_map(|dir| dir.logs().map(move |log| (dir, log)));
-    let newest = logs
-        .flat_map(|(dir, log)| log.entries.iter().map(move |entry| (dir, log, entry)))
-        .max_by_key(|(_, _, entry)| entry.mtime_ns)?;
-    let (dir, log, entry) = newest;
+    let files = facts.logs().flat_map(|(dir, log)| log.entries.iter().map(move |entry| (dir, log, entry)));
+    let (dir, log, entry) = files.max_by_key(|(_, _, entry)| entry.mtime_ns)?;
     let ahead = entry.mtime_ns / 1_000_000 - now.0;
     (ahead > CLOCK_SLACK_MS).then(|| {
         let text = format!(

@@ -46,7 +46,6 @@ impl StartupEffect {
     }
 }
 
-/// A change that repairs a problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Fix {
     /// A change to a top-level entry of the log dir.
@@ -124,16 +123,13 @@ impl ProblemKind {
     }
 }
 
-/// A problem that a preflight rule found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Problem {
-    /// The rule that found it.
     pub kind: ProblemKind,
     /// The log dir; `None` for the host.
     pub dir: Option<PathBuf>,
     /// The partition dir's name; `None` for the log dir itself.
     pub partition: Option<String>,
-    /// The code, message, location and severity.
     pub finding: Finding,
     /// The 1-based line number in the file.
     pub line: Option<usize>,
@@ -143,7 +139,7 @@ pub(crate) struct Problem {
 }
 
 impl Problem {
-    /// Returns a host-level problem with the default severity of `at_boot`.
+    /// Returns a host-level problem with the default severity of `at_startup`.
     pub(crate) fn new(code: FindingCode, at_startup: StartupEffect, text: impl Into<String>) -> Self {
         Self {
             kind: ProblemKind::Other(""),
@@ -156,15 +152,29 @@ impl Problem {
         }
     }
 
+    /// Returns a warning about something that does not affect the startup.
+    pub(crate) fn warning(code: FindingCode, text: impl Into<String>) -> Self {
+        Self::new(code, StartupEffect::Nothing, text).severity(Severity::Warning)
+    }
+
     /// Checks whether the metadata log has lost records, and no other voter is known to make up for that.
     pub(crate) fn is_metadata_loss(&self) -> bool {
         let is_of_metadata = matches!(self.finding.code, FindingCode::MetadataLog | FindingCode::MetadataDamaged);
         is_of_metadata && self.finding.severity >= Severity::Loss
     }
 
+    pub(crate) fn is_lack_of_space(&self) -> bool {
+        self.finding.code == FindingCode::NoSpace && self.finding.severity > Severity::Routine
+    }
+
     /// Sets the error that the text starts with.
     pub(super) fn caused_by(self, error: Option<&FileError>) -> Self {
         Self { finding: self.finding.caused_by(error), ..self }
+    }
+
+    #[must_use]
+    pub(crate) fn kind(self, kind: ProblemKind) -> Self {
+        Self { kind, ..self }
     }
 
     #[must_use]
@@ -185,7 +195,6 @@ impl Problem {
         self
     }
 
-    /// Sets the 1-based line number.
     #[must_use]
     pub(crate) fn line(mut self, line: Option<usize>) -> Self {
         self.line = line;
@@ -206,14 +215,12 @@ impl Problem {
         self
     }
 
-    /// Sets the operator's next step.
     #[must_use]
     pub(crate) fn next(mut self, next: impl Into<String>) -> Self {
         self.finding = self.finding.next(next);
         self
     }
 
-    /// Adds changes that repair the problem.
     #[must_use]
     pub(crate) fn fix(mut self, fixes: impl IntoIterator<Item = Fix>) -> Self {
         self.fixes.extend(fixes);
@@ -241,7 +248,6 @@ pub(super) fn unreadable(facts: &StartupFacts, dir: &Path, error: &FileError) ->
     Problem::new(FindingCode::Unreadable, at_startup, text).caused_by(Some(error)).dir(dir)
 }
 
-/// Returns the clause that describes an effect on startup.
 pub(super) fn effect_text(at_startup: StartupEffect) -> &'static str {
     match at_startup {
         StartupEffect::DirOffline => "Kafka will take this log dir offline and start without it",

@@ -94,27 +94,19 @@ pub(super) fn map_count(facts: &StartupFacts) -> Vec<Problem> {
         (later * 2).max(262_144)
     );
     let problem = if limit < at_startup {
-        Problem::new(
-            FindingCode::MapCountLimit,
-            StartupEffect::Exits,
-            format!(
-                "Startup maps about {at_startup} files (indexes of {} segments), but vm.max_map_count \
-                 is {limit}. Loading will slow down and end in OutOfMemoryError: Map failed.",
-                counts.mapped
-            ),
-        )
+        let text = format!(
+            "Startup maps about {at_startup} files (indexes of {} segments), but vm.max_map_count is {limit}. \
+             Loading will slow down and end in OutOfMemoryError: Map failed.",
+            counts.mapped
+        );
+        Problem::new(FindingCode::MapCountLimit, StartupEffect::Exits, text)
     } else if limit < later {
-        Problem::new(
-            FindingCode::MapCountLimit,
-            StartupEffect::FailsLater,
-            format!(
-                "The indexes of {} segments need {later} maps once all are read, but \
-                 vm.max_map_count is {limit}. The broker will start and later fail with \
-                 OutOfMemoryError: Map failed.",
-                counts.segments
-            ),
-        )
-        .severity(Severity::Warning)
+        let text = format!(
+            "The indexes of {} segments need {later} maps once all are read, but vm.max_map_count is {limit}. \
+             The broker will start and later fail with OutOfMemoryError: Map failed.",
+            counts.segments
+        );
+        Problem::new(FindingCode::MapCountLimit, StartupEffect::FailsLater, text)
     } else {
         return Vec::new();
     };
@@ -210,7 +202,7 @@ pub(super) fn controllers(facts: &StartupFacts) -> Vec<Problem> {
     };
     let problem = if is_enough {
         let text = format!("{what}. The others are enough to elect a leader.");
-        Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text).severity(Severity::Warning)
+        Problem::warning(FindingCode::ControllerAway, text)
     } else if is_controller {
         let text = format!(
             "{what}. No leader is elected and no partition is loaded until a majority is up, so \
@@ -224,10 +216,8 @@ pub(super) fn controllers(facts: &StartupFacts) -> Vec<Problem> {
         );
         Problem::new(FindingCode::ControllerAway, StartupEffect::Exits, text)
     };
-    vec![problem.next(
-        "Start the controllers first, or fix DNS and the network. Kafka uses the same addresses \
-         at startup.",
-    )]
+    let next = "Start the controllers first, or fix DNS and the network. Kafka uses the same addresses at startup.";
+    vec![problem.next(next)]
 }
 
 #[cfg(test)]

@@ -9,8 +9,8 @@ use super::identity::{self, ClusterIdTrace, KnownIds};
 use super::metadata_log::{MetadataLogFacts, check_metadata_log};
 use super::problem::Problem;
 use super::{
-    ConfigFacts, HostFacts, LogDirFacts, PartitionFacts, StartupFacts, StartupUser, access, checkpoints, failed_disk,
-    names, partitions, resources, space, volumes,
+    ConfigFacts, HostFacts, LogDirFacts, StartupFacts, StartupUser, access, checkpoints, failed_disk, names, partitions,
+    resources, space, volumes,
 };
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
@@ -67,7 +67,7 @@ pub(crate) fn check_startup(
     ];
     let mut problems = Vec::new();
     for (kind, found) in by_rule {
-        problems.extend(found.into_iter().map(|problem| Problem { kind, ..problem }));
+        problems.extend(found.into_iter().map(|problem| problem.kind(kind)));
     }
     problems.order_by_key(|problem| std::cmp::Reverse((problem.finding.severity, problem.at_startup)));
     problems
@@ -80,7 +80,7 @@ pub(crate) fn startup_obstacles(
     user: Option<StartupUser>,
     version: KafkaVersion,
 ) -> Vec<(PathBuf, Finding)> {
-    let metadata_dir = dirs.iter().find(|dir| dir.partitions.iter().any(PartitionFacts::is_metadata_log));
+    let metadata_dir = dirs.iter().find(|dir| dir.metadata_log().is_some());
     let config = ConfigFacts { metadata_dir: metadata_dir.map(|dir| dir.path.clone()), ..ConfigFacts::default() };
     let facts =
         StartupFacts { version, now: Timestamp::NONE, config, user, host: HostFacts::default(), dirs, image: None };

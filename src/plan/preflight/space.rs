@@ -114,13 +114,13 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
         }
         let unclean: Vec<&LogDirFacts> = of.dirs.iter().copied().filter(|dir| !dir.is_clean()).collect();
         let mount = of.volume.mount_point.display();
-        let dir = unclean.first().or(of.dirs.first());
-        let Some(dir) = dir else { continue };
-        let at_startup = match free < needed {
-            true if unclean.is_empty() => offline(facts, &dir.path),
-            true if facts.empties_on_io_error() => StartupEffect::EmptiesSegments,
-            true => offline(facts, &dir.path),
-            false => StartupEffect::FailsLater,
+        let Some(dir) = unclean.first().or(of.dirs.first()) else { continue };
+        let at_startup = if free >= needed {
+            StartupEffect::FailsLater
+        } else if !unclean.is_empty() && facts.empties_on_io_error() {
+            StartupEffect::EmptiesSegments
+        } else {
+            offline(facts, &dir.path)
         };
         let text = if free < needed {
             let effect = effect_text(at_startup);
@@ -302,10 +302,7 @@ impl SpaceNeed {
 
     /// Returns the need as a clause: `Kafka needs about 2 MiB free to start`.
     pub(crate) fn text(&self) -> String {
-        let purpose = match self.catch_up {
-            0 => "",
-            _ => " and to catch up with the leaders",
-        };
+        let purpose = if self.catch_up > 0 { " and to catch up with the leaders" } else { "" };
         let needed = size_text(self.needed());
         let headroom = match self.startup.saturating_sub(self.minimum) {
             ..NOTABLE_HEADROOM => String::new(),
@@ -347,12 +344,11 @@ impl SpaceNeed {
         }
         let problem = Problem::new(FindingCode::NoSpace, at_startup, text);
         let problem = if has_failed { problem.severity(Severity::Fatal) } else { problem };
-        Some(Problem { kind: ProblemKind::Blocks, ..problem.dir(self.dirs.first()?).next(next) })
+        Some(problem.kind(ProblemKind::Blocks).dir(self.dirs.first()?).next(next))
     }
 }
 
 /// Compares the free blocks with the bytes that startup writes.
 pub(super) fn blocks(facts: &StartupFacts) -> Vec<Problem> {
-    let needs = SpaceNeed::of(facts);
-    needs.iter().filter_map(|need| need.problem(facts)).collect()
+    SpaceNeed::of(facts).iter().filter_map(|need| need.problem(facts)).collect()
 }

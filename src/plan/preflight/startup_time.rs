@@ -6,7 +6,7 @@
 
 use std::path::PathBuf;
 
-use super::facts::{LogDirFacts, StartupFacts};
+use super::facts::{LogDirFacts, PartitionFacts, StartupFacts};
 
 /// The data that Kafka scans in one log dir at startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,8 +14,12 @@ pub(crate) struct DirReads {
     pub dir: PathBuf,
     /// The name and the scanned bytes of each log, sorted by name.
     pub logs: Vec<(String, u64)>,
-    /// The total number of logs. Each takes time to load, even if none of it is scanned.
-    pub count: u64,
+}
+
+impl DirReads {
+    pub(crate) fn bytes(&self) -> u64 {
+        self.logs.iter().map(|(_, bytes)| bytes).sum()
+    }
 }
 
 /// The throughput figures that an estimate is based on.
@@ -33,12 +37,8 @@ pub(crate) struct StartupRates {
 /// disk rate is a guess.
 pub(crate) const ASSUMED_RATES: StartupRates = StartupRates { thread: 1.4e9, disk: 400e6, per_log: 0.02 };
 
-/// The estimated startup time for one thread count.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct StartupTime {
-    /// The number of recovery threads per log dir.
-    pub threads: usize,
-    /// The estimated duration in seconds.
     pub seconds: f64,
     /// The log dir that takes longest.
     pub slowest: Option<PathBuf>,
@@ -47,24 +47,18 @@ pub(crate) struct StartupTime {
 /// Returns the data that startup scans in each dir: everything from the recovery points in `unclean` dirs, and nothing
 /// in the others.
 pub(crate) fn dir_reads(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
-    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs);
-    dirs.map(|dir| DirReads {
+    let of_log = |log: &PartitionFacts| (log.dir_name.clone(), log.scanned().iter().map(|segment| segment.bytes).sum());
+    let of_dir = |dir: &LogDirFacts| DirReads {
         dir: dir.path.clone(),
-        logs: if unclean(dir) {
-            let logs = dir.logs();
-            logs.map(|log| (log.dir_name.clone(), log.scanned().iter().map(|segment| segment.bytes).sum())).collect()
-        } else {
-            Vec::new()
-        },
-        count: dir.logs().count() as u64,
-    })
-    .collect()
+        logs: if unclean(dir) { dir.logs().map(of_log).collect() } else { Vec::new() },
+    };
+    facts.dirs.iter().filter(|dir| dir.has_logs).map(of_dir).collect()
 }
 
 /// Estimates the startup time with `threads` per log dir. Each idle thread takes the next log, and the disk rate caps
 /// the throughput.
 pub(crate) fn estimate_startup_time(dirs: &[DirReads], threads: usize, rates: StartupRates) -> StartupTime {
-    let mut time = StartupTime { threads, seconds: 0.0, slowest: None };
+    let mut time = StartupTime { seconds: 0.0, slowest: None };
     for dir in dirs {
         let mut busy = vec![0.0_f64; threads.max(1)];
         for (_, bytes) in &dir.logs {
@@ -74,9 +68,8 @@ pub(crate) fn estimate_startup_time(dirs: &[DirReads], threads: usize, rates: St
                 *free += cost;
             }
         }
-        let all: u64 = dir.logs.iter().map(|(_, bytes)| bytes).sum();
         #[expect(clippy::cast_precision_loss, reason = "an estimate")]
-        let disk = all as f64 / rates.disk;
+        let disk = dir.bytes() as f64 / rates.disk;
         let seconds = busy.into_iter().fold(disk, f64::max);
         if seconds > time.seconds || time.slowest.is_none() {
             time.seconds = seconds.max(time.seconds);
@@ -96,7 +89,6 @@ mod tests {
         DirReads {
             dir: PathBuf::from(name),
             logs: logs.iter().enumerate().map(|(number, bytes)| (format!("t-{number}"), *bytes)).collect(),
-            count: logs.len() as u64,
         }
     }
 

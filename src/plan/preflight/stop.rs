@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::facts::{LogDirFacts, StartupFacts};
+use super::facts::StartupFacts;
 use super::problem::{Problem, ProblemKind, StartupEffect};
-use super::startup_time::{ASSUMED_RATES, dir_reads, estimate_startup_time};
+use super::startup_time::{ASSUMED_RATES, DirReads, dir_reads, estimate_startup_time};
 use crate::format::file_name::DirName;
 use crate::format::quantity::{counted, short_list, size_text};
 use crate::log::{FindingCode, Severity};
@@ -15,13 +15,8 @@ use crate::terms::{KafkaVersion, Order, Timestamp};
 /// The time that a shutdown may take before the broker is killed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Grace {
-    /// The broker is killed after a timeout.
-    Seconds {
-        /// The timeout in seconds.
-        seconds: u64,
-        /// Where the timeout is set.
-        source: String,
-    },
+    /// The broker is killed after this timeout, which `source` sets.
+    Seconds { seconds: u64, source: String },
     /// No timeout is known. The text explains why.
     Unlimited(String),
     /// The broker runs in a container, whose grace period is not visible.
@@ -37,7 +32,6 @@ impl Default for Grace {
 /// How the broker will be stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct StopFacts {
-    /// The shutdown timeout.
     pub grace: Grace,
     /// The stop signal and where it is set, if the unit does not use SIGTERM.
     pub signal: Option<(String, String)>,
@@ -68,7 +62,7 @@ const CONTROLLED_SHUTDOWN_TIMEOUT_S: u64 = 300;
 
 /// Estimates the duration of a clean shutdown in seconds.
 pub(crate) fn stop_seconds(facts: &StartupFacts, stop: &StopFacts) -> u64 {
-    let logs: u64 = facts.dirs.iter().map(|dir| dir.logs().count() as u64).sum();
+    let logs = facts.logs().count() as u64;
     let flush = stop.dirty_bytes.unwrap_or(0) / FLUSH_RATE;
     FIXED_S + logs * per_log_ms(facts.version) / 1000 + flush
 }
@@ -78,8 +72,9 @@ pub(crate) fn stop_risks(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem>
     let mut problems = grace(facts, stop);
     problems.extend(controlled(facts, stop));
     problems.extend(min_isr(facts, stop));
-    problems.extend(crash(facts, stop));
-    problems.extend(times(facts));
+    let reads = dir_reads(facts, |_| true);
+    problems.extend(stop.runs.then(|| crash(&reads)));
+    problems.extend(times(&reads));
     problems
 }
 
@@ -99,14 +94,15 @@ pub(crate) fn unknown_isr(why: &str) -> Problem {
     problem.next("Check the cluster: kafka-topics.sh --describe --under-min-isr-partitions")
 }
 
-fn stop_problem(code: FindingCode, severity: Severity, text: String) -> Problem {
-    Problem { kind: ProblemKind::Other("stop"), ..Problem::new(code, StartupEffect::Nothing, text).severity(severity) }
+/// Returns a problem of the shutdown, which does not affect the next startup.
+pub(crate) fn stop_problem(code: FindingCode, severity: Severity, text: impl Into<String>) -> Problem {
+    Problem::new(code, StartupEffect::Nothing, text).severity(severity).kind(ProblemKind::Other("stop"))
 }
 
 /// Compares the estimated shutdown time with the timeout after which the broker is killed, and checks the stop signal.
 fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let seconds = stop_seconds(facts, stop);
-    let logs: u64 = facts.dirs.iter().map(|dir| dir.logs().count() as u64).sum();
+    let logs = facts.logs().count() as u64;
     let mut problems = Vec::new();
     let wanted = (seconds * 3).max(CONTROLLED_SHUTDOWN_TIMEOUT_S);
     let what = format!("A shutdown takes about {seconds} s ({}, including leader handoff)", counted(logs, "partition"));
@@ -141,18 +137,14 @@ fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
             problems.push(stop_problem(FindingCode::StopTooSlow, Severity::Routine, text));
         }
     }
-    if let Some((signal, source)) = &stop.signal {
-        let is_clean = ["SIGTERM", "TERM", "SIGINT", "INT", "SIGHUP", "HUP"].contains(&signal.as_str());
-        if !is_clean {
-            let text = format!(
-                "{signal} ({source}) does not shut a broker down cleanly. The broker dies at once \
-                 or ignores the signal."
-            );
-            problems.push(
-                stop_problem(FindingCode::StopTooSlow, Severity::Fatal, text)
-                    .next("Set KillSignal=SIGTERM in the unit."),
-            );
-        }
+    if let Some((signal, source)) = &stop.signal
+        && !["SIGTERM", "TERM", "SIGINT", "INT", "SIGHUP", "HUP"].contains(&signal.as_str())
+    {
+        let text = format!(
+            "{signal} ({source}) does not shut a broker down cleanly. The broker dies at once or ignores the signal."
+        );
+        let problem = stop_problem(FindingCode::StopTooSlow, Severity::Fatal, text);
+        problems.push(problem.next("Set KillSignal=SIGTERM in the unit."));
     }
     problems
 }
@@ -161,8 +153,7 @@ fn controlled(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     if stop.controlled_shutdown == Some(false) {
         let text = "controlled.shutdown.enable=false: the broker does not hand off leadership, so its \
-             partitions have no leader until its session expires."
-            .to_owned();
+             partitions have no leader until its session expires.";
         problems.push(
             stop_problem(FindingCode::ControlledShutdown, Severity::Warning, text)
                 .next("Set it to true. The change takes effect at the next startup."),
@@ -261,13 +252,9 @@ fn numbers(partitions: &[i32]) -> String {
 }
 
 /// Reports how much Kafka would scan at startup if the broker crashed now.
-fn crash(facts: &StartupFacts, stop: &StopFacts) -> Option<Problem> {
-    if !stop.runs {
-        return None;
-    }
-    let reads = dir_reads(facts, |_| true);
-    let bytes: u64 = reads.iter().flat_map(|dir| &dir.logs).map(|(_, bytes)| bytes).sum();
-    let time = estimate_startup_time(&reads, 1, ASSUMED_RATES);
+fn crash(reads: &[DirReads]) -> Problem {
+    let bytes = reads.iter().map(DirReads::bytes).sum();
+    let time = estimate_startup_time(reads, 1, ASSUMED_RATES);
     let mut by_topic: BTreeMap<String, u64> = BTreeMap::new();
     for (name, bytes) in reads.iter().flat_map(|dir| &dir.logs) {
         let topic = DirName::parse(name).partition().map_or_else(|| name.clone(), |partition| partition.topic.clone());
@@ -275,12 +262,8 @@ fn crash(facts: &StartupFacts, stop: &StopFacts) -> Option<Problem> {
     }
     let mut topics: Vec<(String, u64)> = by_topic.into_iter().collect();
     topics.order_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
-    let largest: Vec<String> = topics
-        .iter()
-        .take(5)
-        .filter(|(_, bytes)| *bytes > 0)
-        .map(|(topic, bytes)| format!("{topic} {}", size_text(*bytes)))
-        .collect();
+    let largest = topics.iter().take(5).filter(|(_, bytes)| *bytes > 0);
+    let largest: Vec<String> = largest.map(|(topic, bytes)| format!("{topic} {}", size_text(*bytes))).collect();
     let text = format!(
         "After a crash now, startup would scan {}, which takes about {} with one recovery thread \
          per log dir.{}",
@@ -288,25 +271,16 @@ fn crash(facts: &StartupFacts, stop: &StopFacts) -> Option<Problem> {
         span(time.seconds),
         if largest.is_empty() { String::new() } else { format!(" Largest topics: {}.", largest.join(", ")) }
     );
-    Some(stop_problem(FindingCode::CrashCost, Severity::Routine, text))
+    stop_problem(FindingCode::CrashCost, Severity::Routine, text)
 }
 
 /// Reports the startup time after a crash for several recovery thread counts.
-fn times(facts: &StartupFacts) -> Option<Problem> {
-    let reads = dir_reads(facts, |_| true);
-    let (_, (largest, bytes)) =
-        reads.iter().flat_map(|dir| dir.logs.iter().map(move |log| (dir, log))).max_by_key(|(_, (_, bytes))| *bytes)?;
-    let estimates: Vec<String> = [1, 2, 4, 8]
-        .map(|threads| {
-            let time = estimate_startup_time(&reads, threads, ASSUMED_RATES);
-            format!("{threads}: {}", span(time.seconds))
-        })
-        .to_vec();
-    let slowest: BTreeSet<String> = [1, 8]
-        .iter()
-        .filter_map(|threads| estimate_startup_time(&reads, *threads, ASSUMED_RATES).slowest)
-        .map(|dir| dir.display().to_string())
-        .collect();
+fn times(reads: &[DirReads]) -> Option<Problem> {
+    let (largest, bytes) = reads.iter().flat_map(|dir| &dir.logs).max_by_key(|(_, bytes)| *bytes)?;
+    let time_with = |threads| estimate_startup_time(reads, threads, ASSUMED_RATES);
+    let estimates = [1, 2, 4, 8].map(|threads| format!("{threads}: {}", span(time_with(threads).seconds)));
+    let slowest = [1, 8].into_iter().filter_map(|threads| time_with(threads).slowest);
+    let slowest: BTreeSet<String> = slowest.map(|dir| dir.display().to_string()).collect();
     #[expect(clippy::cast_precision_loss, reason = "an estimate")]
     let floor = *bytes as f64 / ASSUMED_RATES.thread;
     let text = format!(
@@ -334,8 +308,7 @@ fn span(seconds: f64) -> String {
 
 /// Returns the bytes that Kafka would scan after a crash now. A clean dir counts only if the broker is running.
 pub(crate) fn crash_cost(facts: &StartupFacts, runs: bool) -> u64 {
-    let reads = dir_reads(facts, |dir: &LogDirFacts| runs || !dir.is_clean());
-    reads.iter().flat_map(|dir| &dir.logs).map(|(_, bytes)| bytes).sum()
+    dir_reads(facts, |dir| runs || !dir.is_clean()).iter().map(DirReads::bytes).sum()
 }
 
 #[cfg(test)]
@@ -346,7 +319,7 @@ mod tests {
     use crate::metadata::image_of;
     use crate::plan::preflight::stop_verdict::STOP_SOURCES;
     use crate::plan::preflight::testing::{facts, log, log_dir};
-    use crate::plan::preflight::{CheckSource, CheckSources, SourceState, StopEvidence, judge_stop};
+    use crate::plan::preflight::{CheckSource, CheckSources, SourceState, judge_stop};
 
     /// Returns two dirs, the first with larger logs. After a crash, Kafka scans the last two segments of each log.
     fn two_dirs() -> StartupFacts {
@@ -481,7 +454,7 @@ mod tests {
             if let Some(unknown) = without_metadata(&facts) {
                 sources = sources.with(CheckSource::Metadata, SourceState::Missing(Box::new(unknown)));
             }
-            judge_stop(StopEvidence { by_rules: stop_risks(&facts, &stop), objections: Vec::new(), sources }).headline()
+            judge_stop(stop_risks(&facts, &stop), Vec::new(), &sources).headline()
         };
         assert!(verdict(Some(vec![1, 2, 3])).starts_with("SAFE TO STOP"));
         assert!(verdict(Some(vec![1, 2])).starts_with("DO NOT STOP YET: 1 topic "));

@@ -47,16 +47,6 @@ pub(crate) struct StopObjection {
     pub(crate) problem: Problem,
 }
 
-/// What the verdict on a stop rests on.
-#[derive(Debug)]
-pub(crate) struct StopEvidence {
-    /// The problems of the shutdown itself, and of the partitions that depend on this broker.
-    pub(crate) by_rules: Vec<Problem>,
-    pub(crate) objections: Vec<StopObjection>,
-    /// A missing source makes the verdict UNKNOWN if its problem is a warning, and otherwise STOP WITH CARE.
-    pub(crate) sources: CheckSources,
-}
-
 /// The verdict on a stop, with its problems, worst first.
 #[derive(Debug, Clone)]
 pub(crate) struct StopReport {
@@ -72,8 +62,10 @@ impl StopReport {
 }
 
 /// Gives the verdict on a stop. Only this function says SAFE TO STOP.
-pub(crate) fn judge_stop(evidence: StopEvidence) -> StopReport {
-    let StopEvidence { by_rules, objections, sources } = evidence;
+///
+/// `by_rules` has the problems of the shutdown itself, and of the partitions that depend on this broker. A missing
+/// source makes the verdict UNKNOWN if its problem is a warning, and otherwise STOP WITH CARE.
+pub(crate) fn judge_stop(by_rules: Vec<Problem>, objections: Vec<StopObjection>, sources: &CheckSources) -> StopReport {
     let missing = sources.missing(STOP_SOURCES);
     let mut reasons = Vec::new();
     for StopObjection { verdict, problem } in &objections {
@@ -133,9 +125,7 @@ mod tests {
 
     #[test]
     fn a_stop_is_safe_only_with_every_source() {
-        let judged = |read: &[CheckSource]| {
-            judge_stop(StopEvidence { by_rules: Vec::new(), objections: Vec::new(), sources: CheckSources::read(read) })
-        };
+        let judged = |read: &[CheckSource]| judge_stop(Vec::new(), Vec::new(), &CheckSources::read(read));
         assert_eq!(judged(STOP_SOURCES).verdict, StopVerdict::Safe);
         for left_out in 0..STOP_SOURCES.len() {
             let mut read = STOP_SOURCES.to_vec();

@@ -11,7 +11,6 @@ use super::problem::{Problem, StartupEffect};
 use crate::format::file_name::{
     DirName, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, RECOVERY_POINT_CHECKPOINT,
 };
-use crate::format::leader_epoch_checkpoint;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::format::quantity::size_text;
@@ -54,73 +53,69 @@ pub(super) fn stray_except(
     };
     let history = LazyCell::new(|| PartitionHistory::of(facts));
     let mut problems = Vec::new();
-    for dir in &facts.dirs {
+    for (dir, log) in facts.logs() {
         let is_running = matches!(dir.lock, LockFacts::Held(_));
-        for log in dir.logs() {
-            let DirName::Normal(partition) = &log.parsed else {
-                continue;
-            };
-            let Some(why) = stray_reason(facts, image, log, partition) else {
-                continue;
-            };
-            if skip(log) {
-                continue;
-            }
-            let is_missing = log.metadata == SmallFile::Missing;
-            let at_startup = if is_missing && facts.version < MISSING_ID_IS_STRAY {
-                StartupEffect::Exits
-            } else {
-                StartupEffect::MarksStray
-            };
-            let is_empty = || log.segments().iter().all(|segment| segment.bytes == 0 && segment.base_offset.0 == 0);
-            let routine = if log.topic_id().is_some_and(is_deleted) {
-                Some("its topic was deleted")
-            } else if is_missing && is_empty() && (is_running || !history.had_records(partition)) {
-                Some("Kafka had not finished creating it")
-            } else {
-                image.filter(|image| is_reassigned(image, log, partition)).map(|_| "it was reassigned to other brokers")
-            };
-            if at_startup == StartupEffect::MarksStray
-                && let Some(cause) = routine
-            {
-                let text = format!("Kafka will rename the directory to -stray, because {cause}.");
-                let note = Problem::new(FindingCode::StrayPartition, StartupEffect::Nothing, text);
-                problems.push(note.dir(&dir.path).partition(&log.dir_name));
-                continue;
-            }
-            if is_running && is_created_since(facts, log) {
-                continue;
-            }
-            let fix = is_missing.then(|| write_metadata(facts, log)).flatten();
-            let effect = match at_startup {
-                StartupEffect::Exits => "Kafka will exit at startup".to_owned(),
-                _ if expected_topic_id(facts, log).is_some() => format!(
-                    "Kafka will rename the directory ({}) to -stray and create an empty partition",
-                    size_text(log.bytes())
-                ),
-                _ => format!("Kafka will rename the directory ({}) to -stray", size_text(log.bytes())),
-            };
-            let next = if fix.is_some() {
-                &format!(
-                    "Run {} to write the file with the topic id from the cluster \
-                 metadata.",
-                    CommandLine::preflight().fix()
-                )
-            } else if is_missing {
-                "To keep the data, write the file with the topic id from kafka-topics.sh \
-                 --describe."
-            } else {
-                "This is expected if the topic was deleted or reassigned. Otherwise restore what \
-                 is missing before you start the broker."
-            };
-            let problem = Problem::new(FindingCode::StrayPartition, at_startup, format!("{effect}: {why} ({as_of})."))
-                .dir(&dir.path)
-                .partition(&log.dir_name)
-                .loses(log.bytes())
-                .next(next)
-                .fix(fix);
-            problems.push(if is_missing { problem.file(PARTITION_METADATA) } else { problem });
+        let DirName::Normal(partition) = &log.parsed else {
+            continue;
+        };
+        let Some(why) = stray_reason(facts, image, log, partition) else {
+            continue;
+        };
+        if skip(log) {
+            continue;
         }
+        let is_missing = log.metadata == SmallFile::Missing;
+        let at_startup = if is_missing && facts.version < MISSING_ID_IS_STRAY {
+            StartupEffect::Exits
+        } else {
+            StartupEffect::MarksStray
+        };
+        let is_empty = || log.segments().iter().all(|segment| segment.bytes == 0 && segment.base_offset.0 == 0);
+        let routine = if log.topic_id().is_some_and(is_deleted) {
+            Some("its topic was deleted")
+        } else if is_missing && is_empty() && (is_running || !history.had_records(partition)) {
+            Some("Kafka had not finished creating it")
+        } else if image.is_some_and(|image| is_reassigned(image, log, partition)) {
+            Some("it was reassigned to other brokers")
+        } else {
+            None
+        };
+        if at_startup == StartupEffect::MarksStray
+            && let Some(cause) = routine
+        {
+            let text = format!("Kafka will rename the directory to -stray, because {cause}.");
+            let note = Problem::new(FindingCode::StrayPartition, StartupEffect::Nothing, text);
+            problems.push(note.dir(&dir.path).partition(&log.dir_name));
+            continue;
+        }
+        if is_running && is_created_since(facts, log) {
+            continue;
+        }
+        let fix = is_missing.then(|| write_metadata(facts, log)).flatten();
+        let effect = match at_startup {
+            StartupEffect::Exits => "Kafka will exit at startup".to_owned(),
+            _ if expected_topic_id(facts, log).is_some() => format!(
+                "Kafka will rename the directory ({}) to -stray and create an empty partition",
+                size_text(log.bytes())
+            ),
+            _ => format!("Kafka will rename the directory ({}) to -stray", size_text(log.bytes())),
+        };
+        let next = if fix.is_some() {
+            let command = CommandLine::preflight().fix();
+            &format!("Run {command} to write the file with the topic id from the cluster metadata.")
+        } else if is_missing {
+            "To keep the data, write the file with the topic id from kafka-topics.sh --describe."
+        } else {
+            "This is expected if the topic was deleted or reassigned. Otherwise restore what \
+             is missing before you start the broker."
+        };
+        let problem = Problem::new(FindingCode::StrayPartition, at_startup, format!("{effect}: {why} ({as_of})."))
+            .dir(&dir.path)
+            .partition(&log.dir_name)
+            .loses(log.bytes())
+            .next(next)
+            .fix(fix);
+        problems.push(if is_missing { problem.file(PARTITION_METADATA) } else { problem });
     }
     problems
 }
@@ -128,7 +123,7 @@ pub(super) fn stray_except(
 /// Checks whether `image` is newer than a replica that it does not assign here. Removing a replica raises the leader
 /// epoch.
 fn is_reassigned(image: &MetadataImage, log: &PartitionFacts, partition: &TopicPartition) -> bool {
-    let Some(Ok(epochs)) = log.epochs.bytes().map(leader_epoch_checkpoint::parse) else {
+    let Some(epochs) = log.leader_epochs() else {
         return false;
     };
     log.topic_id().and_then(|id| image.topic_name(id)) == Some(partition.topic.as_str())

@@ -15,31 +15,21 @@ pub(super) fn lock(facts: &StartupFacts) -> Vec<Problem> {
     for dir in &facts.dirs {
         let problem = match &dir.lock {
             LockFacts::Absent | LockFacts::Unknown => continue,
-            LockFacts::Free => Problem::new(
-                FindingCode::LogDir,
-                StartupEffect::Nothing,
-                "The .lock file is not held and is harmless. A killed broker leaves it behind.",
-            )
-            .next("No action is needed."),
+            LockFacts::Free => {
+                let text = "The .lock file is not held and is harmless. A killed broker leaves it behind.";
+                Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).next("No action is needed.")
+            }
             LockFacts::Held(pid) => {
                 let who = pid.map_or_else(|| "an unknown process".to_owned(), |pid| format!("process {pid}"));
                 let text = format!(
                     ".lock is held by {who}. Kafka will exit after about 10 s with \"Failed to \
                      acquire lock\", before it touches any partition."
                 );
-                let next = pid.map_or_else(
-                    || {
-                        "Find the process (fuser -v on the log dir, or other containers on the \
-                         volume) and stop it. Deleting the file does not help."
-                            .to_owned()
-                    },
-                    |pid| {
-                        format!(
-                            "Identify the process (ps -fp {pid}) and stop it. Deleting the file does \
-                         not help."
-                        )
-                    },
-                );
+                let find = match pid {
+                    Some(pid) => &format!("Identify the process (ps -fp {pid})"),
+                    None => "Find the process (fuser -v on the log dir, or other containers on the volume)",
+                };
+                let next = format!("{find} and stop it. Deleting the file does not help.");
                 Problem::new(FindingCode::LockHeld, StartupEffect::Exits, text).next(next)
             }
         };
@@ -90,10 +80,7 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
         let off = offline(facts, &dir.path);
         let (at_startup, text, next) = match &dir.state {
             DirListing::Listed if dir.entries.is_empty() && !facts.config.is_kraft() => (
-                match facts.config.file {
-                    Some(_) => StartupEffect::FailsLater,
-                    None => StartupEffect::Exits,
-                },
+                if facts.config.file.is_some() { StartupEffect::FailsLater } else { StartupEffect::Exits },
                 "The log dir is empty. Only a broker in ZooKeeper mode starts on it.".to_owned(),
                 "Check that its volume is mounted.".to_owned(),
             ),
@@ -123,11 +110,7 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
             DirListing::Unreadable(cause) => (
                 off,
                 format!("{cause}. {}.", effect_text(off)),
-                format!(
-                    "Check dmesg for disk errors. To start without this dir, remove it from \
-                     log.dirs{}.",
-                    line(facts)
-                ),
+                format!("Check dmesg for disk errors. To start without this dir, remove it from log.dirs{}.", line(facts)),
             ),
         };
         let problem = Problem::new(FindingCode::LogDir, at_startup, text).caused_by(dir.state.error());
@@ -152,14 +135,10 @@ fn temporary(dir: &LogDirFacts) -> Option<Problem> {
     } else {
         return None;
     };
-    Some(
-        Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, format!("The log dir {why}."))
-            .dir(&dir.path)
-            .next("Set log.dirs to a directory on a persistent disk."),
-    )
+    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, format!("The log dir {why}."));
+    Some(problem.dir(&dir.path).next("Set log.dirs to a directory on a persistent disk."))
 }
 
-/// Reports volumes that are mounted read-only.
 pub(super) fn read_only(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
@@ -186,47 +165,27 @@ pub(super) fn advice(facts: &StartupFacts) -> Vec<Problem> {
     for dir in &facts.dirs {
         let Some(volume) = &dir.volume else { continue };
         let has = |option: &str| volume.options.split(',').any(|of| of == option);
-        let mut report = |text: String, next: &str| {
-            problems
-                .push(Problem::new(FindingCode::HostAdvice, StartupEffect::FailsLater, text).dir(&dir.path).next(next));
-        };
         let mount = volume.mount_point.display();
+        let mut report = |state: &str, next: &str| {
+            let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::FailsLater, format!("{mount} is {state}."));
+            problems.push(problem.dir(&dir.path).next(next));
+        };
         if volume.kept == VolumeBacking::Elsewhere {
-            report(
-                format!(
-                    "{mount} is {}, where locks and renames of open files do not work as Kafka \
-                     expects.",
-                    volume.fs_type
-                ),
-                "Put log dirs on local disks.",
-            );
+            let fs_type = &volume.fs_type;
+            let state = format!("{fs_type}, where locks and renames of open files do not work as Kafka expects");
+            report(&state, "Put log dirs on local disks.");
         }
         if has("nobarrier") || has("barrier=0") {
-            report(
-                format!(
-                    "{mount} is mounted with nobarrier. A power loss can leave incomplete or \
-                     zeroed segment ends."
-                ),
-                "Mount it with barriers.",
-            );
+            let state = "mounted with nobarrier. A power loss can leave incomplete or zeroed segment ends";
+            report(state, "Mount it with barriers.");
         }
         if has("data=writeback") {
-            report(
-                format!(
-                    "{mount} is mounted with data=writeback. A power loss can leave stale data in \
-                     new files."
-                ),
-                "Mount it with data=ordered.",
-            );
+            let state = "mounted with data=writeback. A power loss can leave stale data in new files";
+            report(state, "Mount it with data=ordered.");
         }
         if has("sync") {
-            report(
-                format!(
-                    "{mount} is mounted with sync. Every write waits for the disk, which also \
-                     slows startup."
-                ),
-                "Mount it without sync.",
-            );
+            let state = "mounted with sync. Every write waits for the disk, which also slows startup";
+            report(state, "Mount it without sync.");
         }
     }
     problems

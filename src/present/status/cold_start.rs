@@ -8,7 +8,6 @@ use crate::present::metadata::ids_text;
 use crate::present::text::{count, offset, plural};
 use crate::terms::{CommandLine, Placeholder, shell};
 
-/// How many endangered partitions are named.
 const MAX_NAMED: usize = 3;
 
 /// Returns the partitions whose replicas do not all end at the same point.
@@ -167,7 +166,6 @@ pub(crate) fn start_text(method: StartMethod) -> String {
     }
 }
 
-/// Names a broker in the startup order.
 pub(crate) fn broker_text(place: &StartupSlot) -> String {
     let voter = if place.is_voter { ", voter" } else { "" };
     format!("{} (broker {}{voter})", place.host, place.broker)

@@ -54,7 +54,6 @@ struct Counts {
 }
 
 impl FleetHost {
-    /// Parses the JSON object of a status.
     pub(crate) fn parse(line: String) -> Result<Self, serde_json::Error> {
         let host: Self = serde_json::from_str(&line)?;
         Ok(Self { line, ..host })
@@ -83,7 +82,6 @@ impl FleetHost {
         reason.map(|(_, reason)| reason.trim().to_owned()).or_else(|| self.situation.clone())
     }
 
-    /// Checks whether the host reported its broker as stopped.
     pub(crate) fn is_down(&self) -> bool {
         self.broker.as_deref() == Some("down")
     }
@@ -147,7 +145,6 @@ impl FleetHost {
     }
 }
 
-/// Says how many hosts need attention.
 pub(crate) fn headline(hosts: &[FleetHost]) -> String {
     let all = plural(hosts.len() as u64, "host", "hosts");
     let unwell = hosts.iter().filter(|host| host.is_unwell()).count() as u64;

@@ -125,21 +125,14 @@ pub(crate) struct PreflightCounts {
 impl PreflightCounts {
     /// Counts `problems`, which are ordered worst first.
     pub(crate) fn of(problems: &[Problem]) -> Self {
-        let count = |severity: Severity| {
-            let matching = problems.iter().filter(|problem| problem.finding.severity == severity);
-            matching.count() as u64
-        };
+        let count = |severity| problems.iter().filter(|problem| problem.finding.severity == severity).count() as u64;
+        let serious = problems.iter().filter(|problem| problem.finding.severity > Severity::Routine);
         Self {
             fatal: count(Severity::Fatal),
             loss: count(Severity::Loss),
             warning: count(Severity::Warning),
             routine: count(Severity::Routine),
-            worst: problems
-                .iter()
-                .filter(|problem| problem.finding.severity > Severity::Routine)
-                .take(MAX_WORST)
-                .map(problem_text)
-                .collect(),
+            worst: serious.take(MAX_WORST).map(problem_text).collect(),
         }
     }
 }
@@ -224,8 +217,7 @@ pub(crate) enum ShutdownState {
 
 /// Returns the number of partitions in `dir` and their size. No text or screen counts the metadata log as a partition.
 pub(crate) fn shown_totals(dir: &LogDirPlan) -> (u64, u64) {
-    let logs = dir.partitions.iter();
-    let logs = logs.filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
+    let logs = dir.partitions.iter().filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
     (logs.clone().count() as u64, logs.map(segment_bytes).sum())
 }
 

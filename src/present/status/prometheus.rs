@@ -23,7 +23,6 @@ pub(crate) struct MetricsSubject<'a> {
     pub(crate) volumes: Vec<Pressure>,
 }
 
-/// Returns the metrics in the Prometheus text format.
 pub(crate) fn metrics(status: &BrokerStatus, subject: &MetricsSubject<'_>) -> String {
     let mut gauges = Gauges {
         labels: format!(

@@ -50,7 +50,6 @@ struct Network {
     advertised: Option<Vec<Listener>>,
     /// The entries of `controller.listener.names` as they are written.
     controller_names: Vec<String>,
-    /// The security protocol of each listener name.
     protocols: BTreeMap<String, String>,
 }
 

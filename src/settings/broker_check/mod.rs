@@ -39,7 +39,6 @@ pub enum ConfigIssueKind {
     Rejected,
 }
 
-/// Where a setting is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SettingLocation {
@@ -55,15 +54,12 @@ pub enum SettingLocation {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ConfigIssue {
-    /// How sure it is that the broker stops.
     pub kind: ConfigIssueKind,
     /// The key to correct; empty if a line cannot be parsed.
     pub key: String,
-    /// Where the key is set.
     pub origin: SettingLocation,
     /// The message that names the key and why Kafka rejects it.
     pub text: String,
-    /// What to do about it.
     pub next: String,
 }
 
@@ -210,7 +206,6 @@ fn malformed_escape(line: usize) -> ConfigIssue {
     }
 }
 
-/// One setting of the file or the command line.
 #[derive(Clone)]
 struct Setting {
     /// The value as it is written. Only this is ever shown: what a provider returns may be a secret.
@@ -240,8 +235,8 @@ impl CheckedConfig {
             };
             (entry.key.as_str(), (entry.value.as_str(), origin))
         });
-        let overrides = overrides.iter();
-        let overrides = overrides.map(|(key, value)| (key.as_str(), (value.as_str(), SettingLocation::Override)));
+        let overrides =
+            overrides.iter().map(|(key, value)| (key.as_str(), (value.as_str(), SettingLocation::Override)));
         let written: BTreeMap<_, _> = in_file.chain(overrides).collect();
         let mut config =
             Self { release, files, settings: BTreeMap::new(), mistyped: BTreeSet::new(), issues: Vec::new() };
@@ -306,10 +301,8 @@ impl CheckedConfig {
         self.settings.contains_key(key)
     }
 
-    /// Returns the keys that are set and start with `prefix`.
     fn keys_with_prefix(&self, prefix: &str) -> Vec<String> {
-        let keys = self.settings.keys();
-        keys.filter(|key| key.starts_with(prefix)).cloned().collect()
+        self.settings.keys().filter(|key| key.starts_with(prefix)).cloned().collect()
     }
 
     /// Returns the value or the default of `key`, which is empty if there is neither. Returns `None` if the value is unknown or
@@ -372,7 +365,6 @@ impl CheckedConfig {
         self.reject(key, text, next.unwrap_or("Correct the value."));
     }
 
-    /// Reports that `key` must be set.
     fn require(&mut self, key: &str, why: &str) {
         let text = format!("{key} is not set. {why}");
         self.reject(key, text, &format!("Add {key} to the configuration."));
@@ -387,19 +379,12 @@ impl CheckedConfig {
     /// Makes the value of `key` unknown, so that later checks skip it.
     fn forget(&mut self, key: &str) {
         let missing = || Setting { written: String::new(), value: None, origin: SettingLocation::Nowhere };
-        let setting = self.settings.entry(key.to_owned());
-        setting.or_insert_with(missing).value = None;
+        self.settings.entry(key.to_owned()).or_insert_with(missing).value = None;
     }
 
     fn report(&mut self, kind: ConfigIssueKind, key: &str, text: String, next: &str) {
-        let origin = self.settings.get(key).map(|setting| setting.origin);
-        self.issues.push(ConfigIssue {
-            kind,
-            key: key.to_owned(),
-            origin: origin.unwrap_or(SettingLocation::Nowhere),
-            text,
-            next: next.to_owned(),
-        });
+        let origin = self.settings.get(key).map_or(SettingLocation::Nowhere, |setting| setting.origin);
+        self.issues.push(ConfigIssue { kind, key: key.to_owned(), origin, text, next: next.to_owned() });
     }
 
     /// Returns the issues, the worst first and then in the order of the file.

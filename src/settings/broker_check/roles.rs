@@ -11,7 +11,6 @@ pub(super) const MIGRATION: &str = "zookeeper.metadata.migration.enable";
 const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 const ZOOKEEPER: &str = "zookeeper.connect";
 
-/// What a node does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NodeRole {
     ZooKeeperBroker,

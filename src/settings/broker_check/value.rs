@@ -13,7 +13,6 @@ use crate::format::java;
 /// The longest key or value that a message shows in full, in characters.
 const MAX_SHOWN: usize = 120;
 
-/// Why Kafka rejects a value.
 #[derive(Debug)]
 pub(super) struct Mismatch {
     /// What the value must be, such as "true or false".
@@ -27,10 +26,7 @@ pub(super) fn check(key: &Key, value: &str) -> Result<(), Mismatch> {
     if let Some(expected) = wrong_type(key.kind, value) {
         return Err(Mismatch { expected, is_mistyped: true });
     }
-    match broken_rule(key, value) {
-        None => Ok(()),
-        Some(expected) => Err(Mismatch { expected, is_mistyped: false }),
-    }
+    broken_rule(key, value).map_or(Ok(()), |expected| Err(Mismatch { expected, is_mistyped: false }))
 }
 
 fn wrong_type(kind: Type, value: &str) -> Option<String> {
@@ -58,10 +54,7 @@ fn wrong_type(kind: Type, value: &str) -> Option<String> {
 
 /// Returns what Kafka expects if `value` breaks a rule that `format::config_table` lists for its key, such as `range`.
 fn broken_rule(key: &Key, value: &str) -> Option<String> {
-    let entries = match key.kind {
-        Type::List => split_list(value),
-        _ => vec![value],
-    };
+    let entries = if key.kind == Type::List { split_list(value) } else { vec![value] };
     let each = |is_valid: &dyn Fn(&str) -> bool, expected: String| {
         let list = if key.kind == Type::List { "a comma-separated list in which each entry is " } else { "" };
         (!entries.iter().all(|entry| is_valid(entry))).then(|| format!("{list}{expected}"))
@@ -139,8 +132,7 @@ pub(super) fn split_list(value: &str) -> Vec<&str> {
     if value.is_empty() {
         return Vec::new();
     }
-    let entries = value.split(',');
-    entries.map(|entry| entry.trim_matches(java::is_whitespace)).collect()
+    value.split(',').map(|entry| entry.trim_matches(java::is_whitespace)).collect()
 }
 
 pub(super) fn is_class_name(name: &str) -> bool {
@@ -200,7 +192,6 @@ pub(crate) fn visible(text: &str) -> String {
     shown
 }
 
-/// Returns whether `character` is printable ASCII.
 pub(super) fn is_plain(character: char) -> bool {
     character == ' ' || character.is_ascii_graphic()
 }

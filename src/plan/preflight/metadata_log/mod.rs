@@ -26,7 +26,6 @@ use crate::terms::Offset;
 
 pub(crate) use node::{Distribution, LogContents, MetadataLogFacts, QuorumConfig, QuorumRole, Traces};
 
-/// The name of the metadata log's directory.
 pub(crate) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
 
 /// The problems of the metadata log, and the stray partitions that it does not explain.
@@ -102,7 +101,7 @@ fn misplaced(facts: &StartupFacts) -> Vec<Problem> {
     };
     let others = facts.dirs.iter().filter(|dir| dir.path != *home && dir.has_logs);
     others
-        .filter(|dir| dir.partitions.iter().any(PartitionFacts::is_metadata_log))
+        .filter(|dir| dir.metadata_log().is_some())
         .map(|dir| {
             let text = format!(
                 "This log dir holds a {METADATA_LOG_DIR}, but the metadata log dir is {}. \
@@ -150,7 +149,6 @@ pub(crate) enum LogRemedy {
     Replace,
 }
 
-/// The state of a node's metadata log.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct MetadataDiagnosis {
@@ -233,9 +231,7 @@ fn remedy(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> LogRemedy {
     let covered = |end: Offset| node.inspection.map_or_default(|log| files_below(node, log, end));
     let (files, keep_from) = match &prediction.repair {
         ManualRepair::Refetch | ManualRepair::RestoreCopy => return LogRemedy::Replace,
-        ManualRepair::None if prediction.breaks_replay() => {
-            return LogRemedy::Replace;
-        }
+        ManualRepair::None if prediction.breaks_replay() => return LogRemedy::Replace,
         ManualRepair::None | ManualRepair::RemoveFile(_) => return LogRemedy::None,
         ManualRepair::RemoveSnapshots(snapshots) => {
             (snapshots.iter().map(|snapshot| snapshot.name.clone()).collect(), None)

@@ -31,6 +31,12 @@ pub(crate) struct MetadataLogFacts {
     pub(crate) traces: Option<Traces>,
 }
 
+impl MetadataLogFacts {
+    pub(crate) fn inspection(&self) -> Option<&LogInspection> {
+        if let LogContents::Inspected(inspection) = &self.contents { Some(inspection) } else { None }
+    }
+}
+
 /// What the log dirs show of the metadata that the broker has acted on, apart from topics and leader epochs.
 #[derive(Debug, Clone)]
 pub(crate) struct Traces {
@@ -113,18 +119,14 @@ pub(super) struct MetadataNode<'a> {
 
 impl<'a> MetadataNode<'a> {
     pub(super) fn of(facts: &'a StartupFacts, log: &'a MetadataLogFacts) -> Self {
-        let home = facts.config.metadata_dir.as_ref();
-        let home = facts.dirs.iter().find(|dir| Some(&dir.path) == home);
+        let home = facts.metadata_home();
         let quorum_state = home.and_then(|home| QuorumState::parse(home.quorum_state.bytes()?).ok());
         let mut node = Self {
             facts,
             log,
             home,
-            dir: home.and_then(|home| home.partitions.iter().find(|dir| dir.is_metadata_log())),
-            inspection: match &log.contents {
-                LogContents::Inspected(inspection) => Some(inspection),
-                _ => None,
-            },
+            dir: home.and_then(LogDirFacts::metadata_log),
+            inspection: log.inspection(),
             quorum_state,
             role: QuorumRole::Unknown,
             is_of_vendor: false,

@@ -10,7 +10,6 @@ use crate::metadata::inspection::{
 use crate::metadata::replay::ReplayFault;
 use crate::terms::{FileError, LeaderEpoch, Offset, Uuid};
 
-/// One cause and its consequences.
 #[derive(Debug)]
 pub(super) struct Prediction<'a> {
     pub(super) cause: MetadataLogCause<'a>,
@@ -18,7 +17,6 @@ pub(super) struct Prediction<'a> {
     pub(super) repair: ManualRepair<'a>,
 }
 
-/// What is wrong with the metadata log.
 #[derive(Debug)]
 pub(super) enum MetadataLogCause<'a> {
     /// None of the named log dirs holds the metadata log, and no configuration says where it is.
@@ -152,7 +150,6 @@ pub(super) enum PredictedStartup {
     },
 }
 
-/// The manual repair that applies.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ManualRepair<'a> {
     /// No file needs to change, or the cause determines the next step.

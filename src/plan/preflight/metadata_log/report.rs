@@ -13,8 +13,8 @@ use crate::format::file_name::{FileKind, META_PROPERTIES, QUORUM_STATE, segment_
 use crate::format::quantity::{counted, short_list};
 use crate::log::{FindingCode, Severity};
 use crate::metadata::inspection::{
-    BOOTSTRAP_FILE, BadKind, BatchLocation, LogInspection, MetadataLogDamage, MetadataLogDamageKind,
-    MetadataTruncation, SnapshotDamage, SnapshotFault,
+    BOOTSTRAP_FILE, BadKind, LogInspection, MetadataLogDamage, MetadataLogDamageKind, MetadataTruncation,
+    SnapshotDamage, SnapshotFault,
 };
 use crate::metadata::release_support::{METADATA_VERSION, first_release_with, is_newer_than_known};
 use crate::metadata::replay::ReplayFault;
@@ -22,7 +22,6 @@ use crate::plan::metadata::GUARD_FILE;
 use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
 use crate::terms::{CommandLine, KafkaVersion, Placeholder, Position, rights, shell};
 
-/// The most topics or partitions that one message names.
 const MAX_NAMES: usize = 6;
 
 const BACK_UP: &str = "With the node stopped, back up __cluster_metadata-0.";
@@ -37,7 +36,8 @@ const NAME_THE_RELEASE: &str = "Name the installed release with --kafka-version 
 /// Returns the problem for `prediction`. `strays` are the partitions that become stray because of it.
 pub(super) fn problem(node: &MetadataNode<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> Problem {
     let (at_startup, severity) = effect(node, prediction, strays);
-    let text = message(node, prediction, strays);
+    let cause = cause_text(node, &prediction.cause);
+    let text = join_sentences([cause,  outcome_text(node, prediction), strays_text(strays)]);
     let mut problem =
         Problem::new(code(prediction), at_startup, text).severity(severity).next(next_step(node, prediction));
     if let MetadataLogCause::Unreadable(error) = &prediction.cause {
@@ -109,38 +109,33 @@ fn effect(
 }
 
 fn locate(problem: Problem, cause: &MetadataLogCause<'_>) -> Problem {
-    let at = |problem: Problem, place: &BatchLocation| {
-        let mut problem = problem.partition(METADATA_LOG_DIR).file(&place.file);
-        problem.finding = problem.finding.at(Position(place.position)).offset(place.offset);
-        problem
-    };
-    let file = match cause {
+    let in_log = |problem: Problem| problem.partition(METADATA_LOG_DIR);
+    match cause {
         MetadataLogCause::SmallFile { file: BOOTSTRAP_FILE, .. } | MetadataLogCause::Feature { place: None, .. } => {
-            return problem.file(BOOTSTRAP_FILE);
+            problem.file(BOOTSTRAP_FILE)
         }
-        MetadataLogCause::DirectoryId { .. } => return problem.file(META_PROPERTIES),
-        MetadataLogCause::Damage { damage, .. } => return at(problem, &damage.place),
-        MetadataLogCause::EpochTooHigh { place, .. }
-        | MetadataLogCause::Record { place, .. }
-        | MetadataLogCause::RecordType { place, .. }
-        | MetadataLogCause::Feature { place: Some(place), .. } => return at(problem, place),
+        MetadataLogCause::DirectoryId { .. } => problem.file(META_PROPERTIES),
+        MetadataLogCause::Damage { damage: MetadataLogDamage { place, .. }, .. }
+        | &MetadataLogCause::EpochTooHigh { place, .. }
+        | &MetadataLogCause::Record { place, .. }
+        | &MetadataLogCause::RecordType { place, .. }
+        | &MetadataLogCause::Feature { place: Some(place), .. } => {
+            let finding = problem.finding.file(&place.file).at(Position(place.position)).offset(place.offset);
+            in_log(Problem { finding, ..problem })
+        }
         MetadataLogCause::Snapshot { file, damage } => {
-            let mut problem = problem.partition(METADATA_LOG_DIR).file(&file.name);
-            problem.finding = problem.finding.at(Position(damage.position));
-            return problem;
-        }
-        MetadataLogCause::QuorumState { .. } | MetadataLogCause::QuorumMismatch(_) => {
-            return problem.partition(METADATA_LOG_DIR).file(QUORUM_STATE).line(Some(1));
+            in_log(Problem { finding: problem.finding.file(&file.name).at(Position(damage.position)), ..problem })
         }
         MetadataLogCause::EndMissing { end_offset, .. } => {
-            let mut problem = problem.partition(METADATA_LOG_DIR);
-            problem.finding = problem.finding.offset(*end_offset);
-            return problem;
+            in_log(Problem { finding: problem.finding.offset(*end_offset), ..problem })
         }
-        MetadataLogCause::SmallFile { file, .. } | MetadataLogCause::FileName { file } => Some(*file),
-        MetadataLogCause::Interrupted => Some(GUARD_FILE),
-        MetadataLogCause::VoteLost => Some(QUORUM_STATE),
-        MetadataLogCause::NoSnapshot { first } => Some(first.name.as_str()),
+        MetadataLogCause::QuorumState { .. } | MetadataLogCause::QuorumMismatch(_) => {
+            in_log(problem).file(QUORUM_STATE).line(Some(1))
+        }
+        MetadataLogCause::SmallFile { file, .. } | MetadataLogCause::FileName { file } => in_log(problem).file(*file),
+        MetadataLogCause::Interrupted => in_log(problem).file(GUARD_FILE),
+        MetadataLogCause::VoteLost => in_log(problem).file(QUORUM_STATE),
+        MetadataLogCause::NoSnapshot { first } => in_log(problem).file(&first.name),
         MetadataLogCause::NotFound
         | MetadataLogCause::InUse
         | MetadataLogCause::Unreadable(_)
@@ -148,18 +143,13 @@ fn locate(problem: Problem, cause: &MetadataLogCause<'_>) -> Problem {
         | MetadataLogCause::NoRecords
         | MetadataLogCause::Forgotten(_)
         | MetadataLogCause::NoMetadataVersion
-        | MetadataLogCause::NoVoters => None,
-    };
-    let mut problem = problem.partition(METADATA_LOG_DIR);
-    problem.finding.file = file.map(str::to_owned);
-    problem
+        | MetadataLogCause::NoVoters => in_log(problem),
+    }
 }
 
-/// Returns the message for `prediction`. `strays` are the partitions that become stray because of it.
-fn message(node: &MetadataNode<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> String {
-    let sentences = [cause_text(node, &prediction.cause), outcome_text(node, prediction), strays_text(strays)];
-    let text: Vec<String> = sentences.into_iter().filter(|text| !text.is_empty()).collect();
-    text.join(" ")
+/// Joins the parts that are not empty.
+fn join_sentences(parts: [String; 3]) -> String {
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
 fn cause_text(node: &MetadataNode<'_>, cause: &MetadataLogCause<'_>) -> String {
@@ -504,22 +494,15 @@ fn next_step(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> String {
     if node.is_of_vendor && prediction.repair != ManualRepair::None {
         return format!("{BACK_UP} {NO_VENDOR_REPAIR}");
     }
-    let steps = [
-        command_step(node, prediction),
-        cause_step(node, prediction),
-        match prediction.outcome {
-            PredictedStartup::DependsOnRelease => String::new(),
-            _ => repair_step(node, &prediction.repair),
-        },
-    ];
-    let steps: Vec<String> = steps.into_iter().filter(|step| !step.is_empty()).collect();
-    steps.join(" ")
+    if prediction.outcome == PredictedStartup::DependsOnRelease {
+        return cause_step(node, prediction);
+    }
+    join_sentences([command_step(node, prediction), cause_step(node, prediction), repair_step(node, &prediction.repair)])
 }
 
 /// Names the command that plans the repair. The manual steps follow it.
 fn command_step(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> String {
     match prediction.repair {
-        _ if prediction.outcome == PredictedStartup::DependsOnRelease => String::new(),
         ManualRepair::None | ManualRepair::RemoveFile(BOOTSTRAP_FILE) => String::new(),
         ManualRepair::RestoreCopy if is_newer_than_known(node.facts.version) => String::new(),
         // The repair also skips the epochs in which the node may have voted. Removing the file does not.

@@ -11,8 +11,7 @@ use crate::format::file_name::{
     RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::java;
-use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
-use crate::format::meta_properties::MetaProperties;
+use crate::format::leader_epoch_checkpoint::{self};
 use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::format::quorum_state::{QuorumState, QuorumStateError};
 use crate::metadata::inspection::{
@@ -99,10 +98,8 @@ fn unusable_quorum_state<'a>(
             (error.to_string(), if is_discarded { PredictedStartup::Tolerated } else { PredictedStartup::Exits })
         }
     };
-    Some(
-        Prediction::new(MetadataLogCause::QuorumState { error }, outcome)
-            .repair(ManualRepair::RemoveFile(QUORUM_STATE)),
-    )
+    let cause = MetadataLogCause::QuorumState { error };
+    Some(Prediction::new(cause, outcome).repair(ManualRepair::RemoveFile(QUORUM_STATE)))
 }
 
 /// Checks a file that Kafka writes again if it is missing, and fails on if it is wrong.
@@ -116,10 +113,8 @@ fn small_file<'a>(
         SmallFile::Unreadable(error) => return Some(unreadable(error)),
         SmallFile::Bytes(bytes) => find_error(bytes)?,
     };
-    Some(
-        Prediction::new(MetadataLogCause::SmallFile { file, error }, PredictedStartup::Exits)
-            .repair(ManualRepair::RemoveFile(file)),
-    )
+    let cause = MetadataLogCause::SmallFile { file, error };
+    Some(Prediction::new(cause, PredictedStartup::Exits).repair(ManualRepair::RemoveFile(file)))
 }
 
 fn epochs_error(bytes: &[u8]) -> Option<String> {
@@ -184,7 +179,7 @@ fn no_records<'a>(node: &MetadataNode<'a>, home: &LogDirFacts) -> Option<Predict
     if node.has_records() || home.meta == SmallFile::Missing {
         return None;
     }
-    let has_partitions = node.facts.dirs.iter().any(|dir| dir.logs().next().is_some());
+    let has_partitions = node.facts.logs().next().is_some();
     let is_controller_only = !node.is_broker();
     let has_run =
         [LOCK, CLEAN_SHUTDOWN_MARKER, RECOVERY_POINT_CHECKPOINT].iter().any(|name| home.entry(name).is_some())
@@ -250,7 +245,6 @@ pub(super) fn predict_damage<'a>(
     predictions
 }
 
-/// A metadata log whose contents were read, with its node.
 struct InspectedLog<'a, 'n> {
     node: &'n MetadataNode<'a>,
     inspection: &'a LogInspection,
@@ -389,16 +383,11 @@ impl<'a> InspectedLog<'a, '_> {
         Some(ManualRepair::RemoveCoveredSegments { first_kept })
     }
 
-    /// Returns the last entry of `leader-epoch-checkpoint`.
-    fn last_epoch_entry(&self) -> Option<EpochEntry> {
-        leader_epoch_checkpoint::parse(self.node.dir?.epochs.bytes()?).ok()?.pop()
-    }
-
     /// Checks for a batch whose epoch no election produced. The node adopts that epoch at startup.
     fn epoch_too_high(&self) -> Option<Prediction<'a>> {
         let (epoch, place) = self.inspection.highest_epoch.as_ref()?;
         let voted = self.node.quorum_state.as_ref().map(|state| state.leader_epoch);
-        let checkpointed = self.last_epoch_entry().map(|entry| entry.epoch);
+        let checkpointed = self.node.dir.and_then(PartitionFacts::last_epoch).map(|entry| entry.epoch);
         // Without quorum-state the checkpoint may lag, so only a later batch proves the epoch wrong.
         let mut damage = self.inspection.damage.iter();
         let is_out_of_order =
@@ -421,7 +410,7 @@ impl<'a> InspectedLog<'a, '_> {
             _ => 0,
         };
         let by_file = self.inspection.file_beyond_end.as_ref().map(|(file, offset)| (file.as_str(), *offset));
-        let by_epoch = self.last_epoch_entry().filter(|entry| entry.start_offset > end_offset);
+        let by_epoch = self.node.dir.and_then(PartitionFacts::last_epoch).filter(|entry| entry.start_offset > end_offset);
         let (file, offset) = by_file.or(by_epoch.map(|entry| (LEADER_EPOCH_CHECKPOINT, entry.start_offset)))?;
         if last.is_some() && offset <= end_offset.plus(in_last_batch.into()) {
             return None;
@@ -452,8 +441,7 @@ impl<'a> InspectedLog<'a, '_> {
             id: *id,
             next: replayed.next_producer_id,
         });
-        let by_leader =
-            || node.facts.dirs.iter().flat_map(LogDirFacts::logs).find_map(|log| self.newer_leader_epoch(log));
+        let by_leader = || node.facts.logs().find_map(|(_, log)| self.newer_leader_epoch(log));
         let by_broker = || {
             let epoch = traces.broker_epoch?;
             let end_offset = self.inspection.end_offset;
@@ -474,7 +462,7 @@ impl<'a> InspectedLog<'a, '_> {
             return None;
         }
         let recorded = image.partition(partition)?.leader_epoch;
-        let epoch = leader_epoch_checkpoint::parse(log.epochs.bytes()?).ok()?.pop()?.epoch;
+        let epoch = log.last_epoch()?.epoch;
         (epoch > recorded).then_some(Forgotten::LeaderEpoch { dir_name: &log.dir_name, epoch, recorded })
     }
 }
@@ -594,10 +582,8 @@ fn replay_fault<'a>(node: &MetadataNode<'a>, replayed: &'a ReplayedMetadata) -> 
     } else {
         PredictedStartup::Misbehaves
     };
-    Some(
-        Prediction::new(MetadataLogCause::Record { place, fault: *fault }, outcome)
-            .repair(ManualRepair::replace_log(node)),
-    )
+    let cause = MetadataLogCause::Record { place, fault: *fault };
+    Some(Prediction::new(cause, outcome).repair(ManualRepair::replace_log(node)))
 }
 
 /// Compares `quorum-state` with the configuration and the release.
@@ -642,19 +628,16 @@ fn mismatched_quorum_state<'a>(node: &MetadataNode<'a>) -> Option<Prediction<'a>
 
 /// Checks that a controller which must elect itself finds itself among the voters.
 fn voters<'a>(node: &MetadataNode<'a>) -> Option<Prediction<'a>> {
+    let outcome =
+        if node.role == QuorumRole::OnlyVoter { PredictedStartup::Hangs } else { PredictedStartup::Tolerated };
     let Some(voters) = node.dynamic_voters() else {
         let has_none = node.is_controller() && node.needs_voter_records() && node.has_records();
-        let outcome =
-            if node.role == QuorumRole::OnlyVoter { PredictedStartup::Hangs } else { PredictedStartup::Tolerated };
         return has_none.then(|| Prediction::new(MetadataLogCause::NoVoters, outcome));
     };
     let own = voters.iter().find(|voter| Some(voter.id) == node.facts.config.node_id)?;
-    let actual = MetaProperties::parse(node.home?.meta.bytes()?).ok()?.directory_id;
     // Kafka generates a new id if meta.properties has none.
-    let actual = actual.unwrap_or(Uuid::ZERO);
+    let actual = node.home?.meta_properties()?.directory_id.unwrap_or(Uuid::ZERO);
     let recorded = own.directory_id;
-    let outcome =
-        if node.role == QuorumRole::OnlyVoter { PredictedStartup::Hangs } else { PredictedStartup::Tolerated };
     (recorded != Uuid::ZERO && recorded != actual && node.is_controller())
         .then(|| Prediction::new(MetadataLogCause::DirectoryId { recorded, actual }, outcome))
 }
