@@ -60,7 +60,7 @@ impl HostAccess {
     pub(crate) const METADATA: Self = Self { network: Network::ZooKeeper, ..Self::ALL_FILES };
 
     /// A check that runs by itself. It binds no port, because a broker that starts at that moment would fail on it.
-    pub(crate) const POLL: Self = Self { listeners: Ports::Look, ..Self::FILES };
+    pub(crate) const POLL: Self = Self { listeners: Ports::Inspect, ..Self::FILES };
 
     /// The check of a stopped broker that the dashboard runs by itself. It binds no port either.
     pub(crate) const DASHBOARD: Self = Self { network: Network::PeersIfStopped, controllers: Ports::Try, ..Self::POLL };

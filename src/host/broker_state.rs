@@ -27,17 +27,13 @@ pub(crate) enum HostBrokerState {
     Down,
     /// A process uses them: the broker, or a krescue job.
     Running {
-        /// The process id, if it is known.
         pid: Option<u32>,
         /// The evidence, as a clause: `/d1 is locked by process 812`.
         how: String,
         locked: Vec<PathBuf>,
     },
     /// A lock could not be checked. This is treated as if the broker were running.
-    Unknown {
-        /// The error that prevented the check.
-        why: String,
-    },
+    Unknown { why: String },
 }
 
 impl HostBrokerState {

@@ -82,11 +82,9 @@ impl ClusterEvidence {
             return Ok(None);
         }
         let finding = |severity, text: String| {
-            let finding = Finding::new(FindingCode::ClusterNotAsked, severity, text);
-            Box::new(
-                finding
-                    .next("Pass a running broker of this cluster with --bootstrap HOST:PORT, and --command-config FILE if it needs TLS or SASL."),
-            )
+            let next = "Pass a running broker of this cluster with --bootstrap HOST:PORT, and --command-config FILE if \
+                        it needs TLS or SASL.";
+            Box::new(Finding::new(FindingCode::ClusterNotAsked, severity, text).next(next))
         };
         let query = || -> Result<Self, OpError> {
             if is_named {
@@ -107,22 +105,15 @@ impl ClusterEvidence {
                 Ok(query_log_ends(&Arc::new(client), metadata, host).await)
             })
         };
-        let severity = if is_named {
-            Severity::Warning
-        } else {
+        let cluster = query().map_err(|error| {
+            let failure = |brokers: &str| format!("cannot query {brokers} about the other replicas: {error}");
+            if is_named {
+                return finding(Severity::Warning, failure("the cluster"));
+            }
             // The user did not ask for this query, and all brokers may be down. The metadata log is used instead, with
             // its age.
-            Severity::Routine
-        };
-        let list: Vec<String> = peers.iter().map(ToString::to_string).collect();
-        let cluster = query().map_err(|error| {
-            let brokers = if is_named {
-                "the cluster".to_owned()
-            } else {
-                format!("the other brokers ({}, from {source})", list.join(", "))
-            };
-            let text = format!("cannot query {brokers} about the other replicas: {error}");
-            finding(severity, text)
+            let list: Vec<String> = peers.iter().map(ToString::to_string).collect();
+            finding(Severity::Routine, failure(&format!("the other brokers ({}, from {source})", list.join(", "))))
         })?;
         match (&host.identity.cluster_id, &cluster.metadata.cluster_id) {
             (Some(ours), Some(theirs)) if ours != theirs => {
@@ -147,7 +138,7 @@ impl ClusterEvidence {
         let client = Arc::new(client.restricted_to(self.metadata.cluster_id.clone()?));
         let run = || {
             runtime().ok()?.block_on(async {
-                // The answer tells the client the addresses of the brokers.
+                // The answer gives the client the addresses of the brokers.
                 client.metadata(Some(&[])).await.ok()?;
                 Some(ask(client).await)
             })
@@ -401,9 +392,16 @@ async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, host: &
             }
         }
     }
+    let mut leader_ends = LeaderEnds::new();
+    for (partition, ends) in &ends {
+        let leader = metadata.partitions.get(partition).and_then(|described| described.leader);
+        if let Some((leader, end)) = leader.and_then(|id| ends.get_key_value(&id)) {
+            leader_ends.entry(*leader).or_default().insert(partition.clone(), *end);
+        }
+    }
     ClusterEvidence {
-        leaders: leader_copies(client, &metadata, &ends).await,
-        comparisons: compare_with_leaders(client, &metadata, &ends, host).await,
+        leaders: leader_copies(client, leader_ends.clone()).await,
+        comparisons: compare_with_leaders(client, &metadata, leader_ends, host).await,
         metadata,
         bootstrap: client.config().bootstrap.clone(),
         connector: client.connector(),
@@ -412,6 +410,9 @@ async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, host: &
         at,
     }
 }
+
+/// The log end offsets that each broker has reported for the partitions that it leads.
+type LeaderEnds = BTreeMap<i32, BTreeMap<TopicPartition, Offset>>;
 
 /// How each of this host's replicas compares with its leader.
 pub(crate) type Comparisons = BTreeMap<TopicPartition, LeaderComparison>;
@@ -424,13 +425,13 @@ struct Followed {
     leader_end: Offset,
 }
 
-/// Compares the replicas whose leader is among the brokers that have reported their log `ends`.
+/// Compares this host's replicas with their leaders.
 ///
 /// A partition is left out if its leader does not answer every request.
 async fn compare_with_leaders(
     client: &Arc<Client>,
     metadata: &ClusterMetadata,
-    ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
+    leader_ends: LeaderEnds,
     host: &Host,
 ) -> Comparisons {
     if !host.has_unserved_logs() {
@@ -441,19 +442,13 @@ async fn compare_with_leaders(
     };
     let history_of = read_histories(host.disk(), &host.log_dirs);
     let mut by_leader: BTreeMap<i32, BTreeMap<_, _>> = BTreeMap::new();
-    for (partition, ends) in ends {
-        if let Some(known) = metadata.partitions.get(partition)
-            && let Some((leader, end)) = known.leader.and_then(|id| ends.get_key_value(&id))
-            && let Some(local) = history_of(partition)
-        {
-            let followed = Followed {
-                local,
-                isr: known.isr.clone(),
-                topic_id: metadata.topic_ids.get(&partition.topic).copied(),
-                leader_end: *end,
-            };
-            let led = by_leader.entry(*leader).or_default();
-            led.insert(partition.clone(), followed);
+    for (leader, ends) in leader_ends {
+        for (partition, leader_end) in ends {
+            if let (Some(known), Some(local)) = (metadata.partitions.get(&partition), history_of(&partition)) {
+                let topic_id = metadata.topic_ids.get(&partition.topic).copied();
+                let followed = Followed { local, isr: known.isr.clone(), topic_id, leader_end };
+                by_leader.entry(leader).or_default().insert(partition, followed);
+            }
         }
     }
     let mut asked = JoinSet::new();
@@ -509,24 +504,12 @@ async fn compare_with_leader(
     }
 }
 
-/// Returns the leader's copy of each partition whose leader is among the brokers that have reported their log `ends`.
+/// Returns the leader's copy of each partition.
 ///
 /// A partition is left out if its leader does not answer every request.
-async fn leader_copies(
-    client: &Arc<Client>,
-    metadata: &ClusterMetadata,
-    ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
-) -> BTreeMap<TopicPartition, LeaderCopy> {
-    let mut by_leader: BTreeMap<i32, BTreeMap<TopicPartition, Offset>> = BTreeMap::new();
-    for (partition, ends) in ends {
-        let leader = metadata.partitions.get(partition).and_then(|described| described.leader);
-        if let Some((leader, end)) = leader.and_then(|id| ends.get_key_value(&id)) {
-            let led = by_leader.entry(*leader).or_default();
-            led.insert(partition.clone(), *end);
-        }
-    }
+async fn leader_copies(client: &Arc<Client>, leader_ends: LeaderEnds) -> BTreeMap<TopicPartition, LeaderCopy> {
     let mut asked = JoinSet::new();
-    for (leader, ends) in by_leader {
+    for (leader, ends) in leader_ends {
         let client = Arc::clone(client);
         asked.spawn(async move {
             let deadline = Instant::now() + LEADER_COPY_TIMEOUT;

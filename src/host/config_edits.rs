@@ -13,8 +13,8 @@ use crate::context::Context;
 use crate::format::config_table::{Key, Release, Type};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::properties::Properties;
-use crate::observe::process::jvm_began_ms;
-use crate::observe::{is_broker, log_dirs_in_use, read_text};
+use crate::observe::process::{file_identity, jvm_began_ms};
+use crate::observe::{is_broker, log_dirs_in_use, open_under, read_text};
 
 /// The start time of a process is rounded down by less than this, in ms.
 const SLACK_MS: i64 = 2_000;
@@ -50,14 +50,13 @@ pub(crate) fn dropped_log_dirs(candidate: &BrokerCandidate, broker_state: &HostB
     else {
         return Vec::new();
     };
-    let identity = |dir: &Path| dir.metadata().ok().map(|stat| (stat.dev(), stat.ino()));
     let mut used = log_dirs_in_use(proc, pid);
     used.retain(|dir| {
         // In a container, the log dir has another path.
-        let theirs = proc.join(format!("{pid}/root")).join(dir.strip_prefix("/").unwrap_or(dir));
+        let theirs = open_under(&proc.join(format!("{pid}/root")), dir);
         broker.all_dirs().all(|configured_dir| configured_dir != dir)
             && theirs.join(META_PROPERTIES).exists()
-            && broker.all_dirs().all(|configured_dir| identity(configured_dir) != identity(&theirs))
+            && broker.all_dirs().all(|configured_dir| file_identity(configured_dir) != file_identity(&theirs))
     });
     used
 }

@@ -13,7 +13,7 @@ use crate::settings::input::read_input;
 use crate::settings::visible;
 use crate::terms::{limits, shell};
 
-/// The bytes that are read to find the first key and to tell the format.
+/// The bytes that are read to find the first key and to recognize the format.
 const START_LEN: usize = 64 << 10;
 /// A UTF-8 byte order mark as Java reads it, in Latin-1.
 const MARK_IN_LATIN_1: &str = "\u{ef}\u{bb}\u{bf}";

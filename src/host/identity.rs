@@ -13,7 +13,6 @@ use crate::terms::limits;
 pub(crate) struct BrokerIdentity {
     /// `node.id`, or `broker.id` of a ZooKeeper broker.
     pub node_id: Option<i32>,
-    /// The `cluster.id` in the log dirs' `meta.properties`.
     pub cluster_id: Option<String>,
 }
 

@@ -2,8 +2,8 @@
 //! remembers it, so that all parts of a command or of the dashboard see the same facts.
 //!
 //! A *candidate* is a broker's configuration as the search found it. Its *launch* is how it is started: by which
-//! process, unit or container. The *presence* is whether it is running. A *plan* is a list of changes to its files, and
-//! a *job* is the process that applies one.
+//! process, unit or container. The *broker state* is whether it is running. A *plan* is a list of changes to its
+//! files, and a *job* is the process that applies one.
 
 mod access;
 pub(crate) mod broker_state;
@@ -83,7 +83,6 @@ pub(crate) struct Host {
     pub(crate) version: VersionChoice,
     /// What shows that version, if neither the operator nor the jars do.
     pub(crate) last_release: Option<LastRelease>,
-    /// Who has named the log dirs.
     pub(crate) named_by: NamedBy,
     pub(crate) launch: Launch,
     context: Arc<Context>,
@@ -98,19 +97,11 @@ pub(crate) struct Host {
 
 impl Host {
     /// Opens the only broker of this host.
-    ///
-    /// # Errors
-    ///
-    /// There is no broker or more than one, and those of [`Self::open`].
     pub(crate) fn find(context: &Context, access: HostAccess) -> Result<Self, OpError> {
         Self::open(context, only_candidate(find_candidates(context)?)?, access)
     }
 
     /// Opens a broker that has a usable log dir.
-    ///
-    /// # Errors
-    ///
-    /// No log dir can be used, and those of [`Self::open_in_any_state`].
     pub(crate) fn open(context: &Context, candidate: BrokerCandidate, access: HostAccess) -> Result<Self, OpError> {
         let mut host = Self::open_in_any_state(context, candidate, access)?;
         match Arc::get_mut(&mut host.broken).filter(|broken| !broken.is_empty()) {
@@ -183,10 +174,6 @@ impl Host {
     }
 
     /// Opens this broker again, so that every fact is new.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Self::open_in_any_state`].
     pub(crate) fn reopen(&self, access: HostAccess) -> Result<Self, OpError> {
         Self::open_in_any_state(&self.context, self.candidate.clone(), access)
     }

@@ -31,7 +31,7 @@ pub(crate) enum Ports {
     /// Binds each port for a moment and connects to each controller. This is for checks that a person requested.
     Try,
     /// Looks up the listening sockets in `/proc`, and neither binds nor connects. This is for automatic checks.
-    Look,
+    Inspect,
     /// Skips the check.
     Leave,
 }
@@ -39,10 +39,7 @@ pub(crate) enum Ports {
 impl Ports {
     /// A demo's broker never starts, so the ports of this host and its controllers say nothing about it.
     fn unless_demo(self) -> Self {
-        match network::disabled() {
-            Some(_) => Self::Leave,
-            None => self,
-        }
+        if network::disabled().is_some() { Self::Leave } else { self }
     }
 }
 
@@ -102,14 +99,14 @@ pub(crate) fn listeners(broker: &BrokerConfig, ports: Ports) -> Vec<PortFacts> {
     let taken = match ports.unless_demo() {
         Ports::Leave => return Vec::new(),
         Ports::Try => Vec::new(),
-        Ports::Look => listening_here(Path::new("/proc")),
+        Ports::Inspect => listening_here(Path::new("/proc")),
     };
     let all = listeners_of(broker).into_iter();
     all.map(|listener| PortFacts {
         listener: listener.text.to_owned(),
         is_controller: listener.is_controller,
         refused: match ports {
-            Ports::Look => conflict(listener.address, &taken),
+            Ports::Inspect => conflict(listener.address, &taken),
             _ => bind_error(listener.address),
         },
     })

@@ -67,7 +67,6 @@ const MAX_DEPTH: usize = 3;
 /// The most directory entries that are read on one volume, which keeps the search short.
 const MAX_ENTRIES: usize = 2000;
 
-/// The result of a search for brokers.
 #[derive(Debug, Default)]
 pub(crate) struct SearchResult {
     /// The brokers whose configuration could be read, without duplicates.
@@ -124,33 +123,25 @@ fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
 
 fn find_all(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
     let settings = &context.settings;
-    let Some(log_dirs) = &settings.log_dirs else {
-        return match &settings.config {
-            Some(config) => {
-                Ok(SearchResult { candidates: vec![configured(context, config, read)?], notes: Vec::new() })
-            }
-            None => Ok(search(&Launches::of_host(context), read)),
-        };
-    };
-    let log_dirs = Sourced::new(log_dirs.value.iter().map(|dir| absolute(dir)).collect(), log_dirs.source.clone());
-    let candidate = match &settings.config {
-        Some(config) => {
+    let mut log_dirs = settings.log_dirs.clone();
+    for dir in log_dirs.iter_mut().flat_map(|dirs| &mut dirs.value) {
+        *dir = absolute(dir);
+    }
+    let candidate = match (&settings.config, log_dirs) {
+        (None, None) => return Ok(search(&Launches::of_host(context), read)),
+        (Some(config), None) => configured(context, config, read)?,
+        (Some(config), Some(log_dirs)) => {
             let mut candidate = configured(context, config, read)?;
-            let own = std::mem::replace(&mut candidate.broker.log_dirs, log_dirs);
-            candidate.replaced_log_dirs = own.value;
+            candidate.replaced_log_dirs = std::mem::replace(&mut candidate.broker.log_dirs, log_dirs).value;
             candidate
         }
         // No search is needed: locks and open files show whether these log dirs are in use.
-        None => BrokerCandidate::new(log_dirs.source.to_string(), BrokerConfig::of_log_dirs(log_dirs)),
+        (None, Some(dirs)) => BrokerCandidate::new(dirs.source.to_string(), BrokerConfig::of_log_dirs(dirs)),
     };
     Ok(SearchResult { candidates: vec![candidate], notes: Vec::new() })
 }
 
-/// Returns the only candidate.
-///
-/// # Errors
-///
-/// A usage error that explains how to name a broker, if there is none or more than one.
+/// Returns the only candidate. If there is none or more than one, the error explains how to name a broker.
 pub(crate) fn only_candidate(found: SearchResult) -> Result<BrokerCandidate, OpError> {
     let SearchResult { mut candidates, notes } = found;
     let noted = |error: OpError| notes.into_iter().fold(error, OpError::hint);
@@ -327,7 +318,7 @@ fn narrow(mut found: SearchResult, name: &str, weaker: impl FnOnce() -> SearchRe
     Ok(found)
 }
 
-/// Returns one line for each candidate: the option that selects it, and what tells it from the others.
+/// Returns one line for each candidate: the option that selects it, and what distinguishes it from the others.
 fn choice_lines(candidates: &[BrokerCandidate]) -> Vec<String> {
     let names: Vec<NodeNames> = candidates.iter().map(NodeNames::of).collect();
     let is_unique = |name: &String| names.iter().filter(|other| other.has(name)).count() == 1;

@@ -78,7 +78,7 @@ impl Host {
             if !self.launch.is_in_container() {
                 facts.config.ports.clone_from(answers.listeners.get_or_init(|| listeners(broker, access.listeners)));
             } else if is_dynamic_controller(broker) {
-                // A container that is down has no name, so the node cannot be told from the other controllers.
+                // A container that is down has no name, so the node cannot be distinguished from the other controllers.
                 return facts;
             }
             facts.config.controllers = match access.controllers {
@@ -86,10 +86,8 @@ impl Host {
                 other => controllers(broker, other),
             };
             let refused = facts.config.controllers.iter().filter(|controller| controller.refused.is_some());
-            if !refused
-                .flat_map(|controller| Address::parse(&controller.address))
-                .all(|address| self.launch.reaches_alike(&address))
-            {
+            let mut addresses = refused.flat_map(|controller| Address::parse(&controller.address));
+            if !addresses.all(|address| self.launch.reaches_alike(&address)) {
                 facts.config.controllers.clear();
             }
         }
@@ -157,13 +155,8 @@ impl Host {
 fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
     let context = host.context();
     let broker = &host.candidate.broker;
-    let metadata_dir = configured_metadata_dir(host).or_else(|| {
-        let holds = |dir: &&LogDirFacts| {
-            let mut logs = dir.partitions.iter();
-            logs.any(PartitionFacts::is_metadata_log)
-        };
-        dirs.iter().find(holds).map(|dir| dir.path.clone())
-    });
+    let has_metadata_log = |dir: &&LogDirFacts| dir.partitions.iter().any(PartitionFacts::is_metadata_log);
+    let metadata_dir = configured_metadata_dir(host).or_else(|| Some(dirs.iter().find(has_metadata_log)?.path.clone()));
     // Without a configuration, `meta.properties` shows the mode: it has version 0 in ZooKeeper mode.
     let has_kraft_dir = || dirs.iter().any(LogDirFacts::is_kraft);
     let is_kraft = !broker.uses_zookeeper()
@@ -252,29 +245,18 @@ fn open_files(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Resou
     {
         return Some(ResourceLimit { value, source: format!("the limit of process {pid}") });
     }
-    if let Some(unit) = unit {
-        let setting = unit_setting(root, unit, "LimitNOFILE");
-        return Some(match setting {
-            Some(setting) => {
-                // A JVM raises its soft limit to the hard one.
-                let hard = setting.value.rsplit(':').next().unwrap_or_default();
-                ResourceLimit {
-                    value: match hard {
-                        "infinity" => u64::MAX,
-                        number => number.parse().ok()?,
-                    },
-                    source: setting.source(),
-                }
-            }
-            None => {
-                ResourceLimit { value: 524_288, source: format!("systemd's default, as {unit} sets no LimitNOFILE=") }
-            }
-        });
-    }
-    Some(ResourceLimit {
-        value: open_files_of(root, std::process::id())?,
-        source: "the limit of this shell; the broker's may differ".to_owned(),
-    })
+    let Some(unit) = unit else {
+        let source = "the limit of this shell; the broker's may differ".to_owned();
+        return Some(ResourceLimit { value: open_files_of(root, std::process::id())?, source });
+    };
+    let Some(setting) = unit_setting(root, unit, "LimitNOFILE") else {
+        let source = format!("systemd's default, as {unit} sets no LimitNOFILE=");
+        return Some(ResourceLimit { value: 524_288, source });
+    };
+    // A JVM raises its soft limit to the hard one.
+    let hard = setting.value.rsplit(':').next().unwrap_or_default();
+    let value = if hard == "infinity" { u64::MAX } else { hard.parse().ok()? };
+    Some(ResourceLimit { value, source: setting.source() })
 }
 
 /// Returns the mounts that the log dirs are expected to be on.
@@ -426,9 +408,7 @@ fn metadata_log_contents(host: &Host, dir: &Path, while_running: WhileRunning) -
     let result = match (known.filter(|known| known.path == dir), &host.broker_state, while_running) {
         (Some(known), ..) => known.result.clone(),
         (None, HostBrokerState::Running { .. }, WhileRunning::Skip) => return LogContents::BrokerRunning,
-        (None, HostBrokerState::Unknown { .. }, WhileRunning::Skip) => {
-            return LogContents::BrokerStateUnknown;
-        }
+        (None, HostBrokerState::Unknown { .. }, WhileRunning::Skip) => return LogContents::BrokerStateUnknown,
         (None, ..) => inspect_metadata_dir(host.disk(), dir).0.result,
     };
     result.map_or_else(LogContents::Unreadable, LogContents::Inspected)

@@ -22,17 +22,18 @@ impl Host {
         let timeout = setting("TimeoutStopSec");
         let kills = setting("SendSIGKILL")
             .is_none_or(|kills| !["no", "false", "off", "0"].contains(&kills.value.to_ascii_lowercase().as_str()));
-        let limited = timeout.as_ref().map(|timeout| seconds_of(&timeout.value));
-        let grace = match (unit, timeout, limited) {
-            (Some(_), _, _) if !kills => Grace::Unlimited("the unit sets SendSIGKILL=no".to_owned()),
-            (_, Some(timeout), Some(Some(seconds))) => Grace::Seconds { seconds, source: timeout.source() },
-            (_, Some(timeout), _) => Grace::Unlimited(format!("there is no timeout ({})", timeout.source())),
+        let grace = match (unit, timeout) {
+            (Some(_), _) if !kills => Grace::Unlimited("the unit sets SendSIGKILL=no".to_owned()),
+            (_, Some(timeout)) => match seconds_of(&timeout.value) {
+                Some(seconds) => Grace::Seconds { seconds, source: timeout.source() },
+                None => Grace::Unlimited(format!("there is no timeout ({})", timeout.source())),
+            },
             _ if in_container => Grace::Container,
-            (Some(unit), None, _) => Grace::Seconds {
+            (Some(unit), None) => Grace::Seconds {
                 seconds: SYSTEMD_STOP_S,
                 source: format!("systemd's default, as {unit} sets no TimeoutStopSec="),
             },
-            (None, None, _) => Grace::Unlimited("no systemd unit is known to stop the broker".to_owned()),
+            (None, None) => Grace::Unlimited("no systemd unit is known to stop the broker".to_owned()),
         };
         let plain = &self.candidate.broker.properties;
         StopFacts {

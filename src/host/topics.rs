@@ -180,10 +180,6 @@ impl TopicSettings {
 }
 
 /// Collects the topic settings. The metadata log is read only if `may_read` is set.
-///
-/// # Errors
-///
-/// The `--topic-config` file is invalid.
 pub(crate) fn topic_settings(
     settings: &Settings,
     candidate: &BrokerCandidate,
@@ -341,32 +337,28 @@ fn read_image(disk: &CachedStorage, dir: &Path, topics: &mut TopicSettings) -> O
     topics.inspected = Some(inspected);
     let findings = &mut topics.findings;
     let finding = |text: String| unknown_finding(text).next(PASS_FILE);
-    match folded {
-        Ok(Some(folded)) => {
-            for (file, error) in &folded.given_up {
-                findings.push(finding(format!(
-                    "{}: {error}. Topic settings changed after this point are unknown.",
-                    dir.join(file).display()
-                )));
-            }
-            for of in folded.findings.iter().take(MAX_FINDINGS) {
-                findings.push(finding(format!("{}: {of}", dir.display())));
-            }
-            let more = folded.findings.len().saturating_sub(MAX_FINDINGS) as u64 + folded.findings_left_out;
-            if more > 0 {
-                let text = format!("{}: {more} more records could not be used", dir.display());
-                findings.push(finding(text));
-            }
-            topics.damage = MetadataDamage::of(&folded);
-            Some(folded)
-        }
-        Ok(None) => None,
+    let folded = match folded {
+        Ok(folded) => folded?,
         Err(error) => {
             findings.push(finding(error.message()));
             topics.damage = Some(MetadataDamage::PartLost);
-            None
+            return None;
         }
+    };
+    for (file, error) in &folded.given_up {
+        let file = dir.join(file);
+        let text = format!("{}: {error}. Topic settings changed after this point are unknown.", file.display());
+        findings.push(finding(text));
     }
+    for unusable in folded.findings.iter().take(MAX_FINDINGS) {
+        findings.push(finding(format!("{}: {unusable}", dir.display())));
+    }
+    let more = folded.findings.len().saturating_sub(MAX_FINDINGS) as u64 + folded.findings_left_out;
+    if more > 0 {
+        findings.push(finding(format!("{}: {more} more records could not be used", dir.display())));
+    }
+    topics.damage = MetadataDamage::of(&folded);
+    Some(folded)
 }
 
 /// The settings in effect according to a running broker, by topic and then by key.

@@ -37,14 +37,12 @@ pub(crate) enum VersionBasis {
     Assumed,
 }
 
-/// A Kafka version and its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct VersionChoice {
     /// The version whose behavior krescue predicts.
     pub version: KafkaVersion,
     /// Where the version came from, as text for people.
     pub source: String,
-    /// Whether the version was given, detected or assumed.
     pub basis: VersionBasis,
 }
 

@@ -23,7 +23,6 @@ pub(crate) struct ZooKeeperReading {
     pub(crate) outcome: ZooKeeperOutcome,
 }
 
-/// The result of reading ZooKeeper.
 #[derive(Debug, Clone)]
 pub(crate) enum ZooKeeperOutcome {
     /// krescue did not connect, or did not get all topics, for this reason.
@@ -63,8 +62,7 @@ impl ZooKeeperReading {
                 (Some(_), Some(_)) => if_complete(cluster),
             },
         };
-        let connect = connect.to_owned();
-        Some(Self { connect, outcome })
+        Some(Self { connect: connect.to_owned(), outcome })
     }
 
     /// Returns the cluster's metadata, or a clause that says why there is none.

@@ -22,6 +22,7 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::process::words_in;
 use super::server_log::ContainerExit;
 use super::{open_under, protected_program, read_text, unit_setting};
 use crate::terms::{Timestamp, shell};
@@ -404,11 +405,8 @@ fn dockerd_command(proc: &Path) -> Option<Vec<String>> {
         let user = status.lines().find_map(|line| line.strip_prefix("Uid:"))?.split_whitespace().next()?;
         let is_nested = namespace(&dir).is_some_and(|theirs| Some(theirs) != ours);
         // A process that has ended has no command line.
-        let line = fs::read(dir.join("cmdline")).ok().filter(|line| !line.is_empty())?;
-        if user != "0" || is_nested {
-            return None;
-        }
-        Some(String::from_utf8_lossy(&line).split('\0').map(str::to_owned).collect())
+        let command = words_in(&dir.join("cmdline"));
+        (user == "0" && !is_nested && !command.is_empty()).then_some(command)
     })
 }
 

@@ -1,8 +1,8 @@
 //! Finds a broker's heap limit in its command line or its systemd unit.
 
-use std::fs;
 use std::path::Path;
 
+use super::process::words_in;
 use super::unit::Service;
 
 /// A heap limit and its origin.
@@ -34,9 +34,8 @@ const SCRIPT: &str = "kafka-server-start.sh";
 /// If neither sets a limit, the result is `None` and Java takes a share of the host's memory.
 pub(crate) fn heap_of(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Heap> {
     let of_process = pid.and_then(|pid| {
-        let line = fs::read(root.join(format!("proc/{pid}/cmdline"))).ok()?;
-        let line = String::from_utf8_lossy(&line);
-        Some(Heap { bytes: last_limit(line.split('\0'))?, source: format!("-Xmx of process {pid}") })
+        let words = words_in(&root.join(format!("proc/{pid}/cmdline")));
+        Some(Heap { bytes: last_limit(words.iter().map(String::as_str))?, source: format!("-Xmx of process {pid}") })
     });
     of_process.or_else(|| of_unit(root, unit?))
 }
@@ -53,15 +52,12 @@ fn of_unit(root: &Path, unit: &str) -> Option<Heap> {
         return Some(Heap { bytes, source });
     }
     let command = service.command();
-    let own = last_limit(command.iter().map(String::as_str));
-    let (bytes, source) = match own {
-        Some(bytes) => (bytes, format!("-Xmx in ExecStart= of {unit}")),
-        None if service.unreadable.is_empty() && command.iter().any(|word| word.ends_with(SCRIPT)) => {
-            (SCRIPT_DEFAULT_HEAP, format!("the default of {SCRIPT}, as {unit} sets no KAFKA_HEAP_OPTS"))
-        }
-        None => return None,
-    };
-    Some(Heap { bytes, source })
+    if let Some(bytes) = last_limit(command.iter().map(String::as_str)) {
+        return Some(Heap { bytes, source: format!("-Xmx in ExecStart= of {unit}") });
+    }
+    let has_default = service.unreadable.is_empty() && command.iter().any(|word| word.ends_with(SCRIPT));
+    let source = format!("the default of {SCRIPT}, as {unit} sets no KAFKA_HEAP_OPTS");
+    has_default.then_some(Heap { bytes: SCRIPT_DEFAULT_HEAP, source })
 }
 
 /// Returns the last `-Xmx` option, which is the one that Java uses.
@@ -89,6 +85,8 @@ fn bytes(text: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

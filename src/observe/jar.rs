@@ -1,8 +1,8 @@
 //! Kafka's release, from the names of its jars.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::unit::list;
 use crate::terms::KafkaVersion;
 
 /// A release and the jar that names it.
@@ -61,14 +61,7 @@ pub(crate) fn version_of_jar_dir(dir: &Path) -> Option<JarVersion> {
 
 /// Returns the names of the jars in `dir`; none if it cannot be listed.
 fn jar_names(dir: &Path) -> Vec<String> {
-    let mut names: Vec<String> = fs::read_dir(dir)
-        .into_iter()
-        .flatten()
-        .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
-        .filter(|name| name.strip_suffix(".jar").is_some())
-        .collect();
-    names.sort();
-    names
+    list(dir, ".jar").into_iter().map(|(name, _)| name).collect()
 }
 
 /// Returns the version from the most reliable jar name.
@@ -80,6 +73,8 @@ fn best(names: &[String]) -> Option<JarVersion> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

@@ -10,7 +10,6 @@ use super::kernel_records::each_line;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct DeviceErrors {
     pub count: u64,
-    /// The last error message for the device.
     pub last: String,
 }
 

@@ -14,7 +14,7 @@
 
 use std::io::ErrorKind;
 use std::path::Path;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 use std::{fmt, fs};
 
@@ -23,14 +23,15 @@ use serde_json::Value;
 use crate::client::http::{HttpError, Url};
 use crate::client::{Address, ClientError};
 use crate::format::properties::Properties;
-use crate::observe::open_under;
+use crate::observe::process::{open_under, words_in};
 use crate::observe::unit::read_text;
 use crate::terms::Order;
 
 /// The path of the JMX exporter.
 const EXPORTER_PATH: &str = "/metrics";
-/// Jolokia's default port and path.
-const JOLOKIA: (u16, &str) = (8778, "/jolokia");
+/// Jolokia's defaults.
+const JOLOKIA_PORT: u16 = 8778;
+const JOLOKIA_PATH: &str = "/jolokia";
 
 /// The pause between a response and the next request. A scrape may cost a busy broker a second.
 const PAUSE: Duration = Duration::from_secs(5);
@@ -97,16 +98,12 @@ fn normalized(name: &str) -> String {
 }
 
 /// Converts a gauge's value to a count; `None` if it is out of range.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
 fn gauge_count(value: f64) -> Option<u64> {
     const MAX_COUNT: f64 = 1e12;
-    (0.0..=MAX_COUNT).contains(&value).then(|| {
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "within the bounds above")]
-        let count = value as u64;
-        count
-    })
+    (0.0..=MAX_COUNT).contains(&value).then_some(value as u64)
 }
 
-/// A kind of metrics agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AgentKind {
     /// The JMX exporter of Prometheus (`jmx_prometheus_javaagent`).
@@ -114,7 +111,6 @@ pub enum AgentKind {
     Jolokia,
 }
 
-/// A metrics agent and its address.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct MetricsAgent {
     /// The kind, which determines the request and the response format.
@@ -129,22 +125,13 @@ pub struct MetricsAgent {
 impl MetricsAgent {
     /// Parses `http://HOST:PORT/PATH`. A path that contains `jolokia` selects Jolokia. An empty path means the
     /// exporter's `/metrics`.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message for the user if the URL is malformed or is not `http`.
     pub fn parse_url(url: &str) -> Result<Self, String> {
         let rest = match url.split_once("://") {
             Some(("http", rest)) => rest,
-            Some((scheme, _)) => {
-                return Err(format!("{scheme}:// is not supported: use http://HOST:PORT/PATH"));
-            }
+            Some((scheme, _)) => return Err(format!("{scheme}:// is not supported: use http://HOST:PORT/PATH")),
             None => url,
         };
-        let (place, path) = match rest.find('/') {
-            Some(at) => rest.split_at(at),
-            None => (rest, ""),
-        };
+        let (place, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
         let (host, port) = place.rsplit_once(':').unwrap_or((place, "80"));
         let port = port.parse().map_err(|_| format!("{port} is not a port: use http://HOST:PORT/PATH"))?;
         let host = host.trim_matches(['[', ']']);
@@ -196,14 +183,11 @@ impl MetricsAgent {
         if value("protocol").is_some_and(|protocol| protocol != "http") {
             return None;
         }
-        let path = value("agentContext").unwrap_or(JOLOKIA.1);
+        let path = value("agentContext").unwrap_or(JOLOKIA_PATH);
         Some(Self {
             kind: AgentKind::Jolokia,
             host: reachable(value("host").unwrap_or("")),
-            port: match value("port") {
-                Some(port) => port.parse().ok()?,
-                None => JOLOKIA.0,
-            },
+            port: value("port").map_or(Ok(JOLOKIA_PORT), str::parse).ok()?,
             path: format!("/{}", path.trim_matches('/')),
         })
     }
@@ -261,9 +245,9 @@ pub(crate) fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgen
     if theirs.is_some() && theirs != ours {
         return None;
     }
-    let mut words = split_at_nul(&fs::read(dir.join("cmdline")).unwrap_or_default());
+    let mut words = words_in(&dir.join("cmdline"));
     // Java also reads options from these variables.
-    for variable in split_at_nul(&fs::read(dir.join("environ")).unwrap_or_default()) {
+    for variable in words_in(&dir.join("environ")) {
         if let Some((name, options)) = variable.split_once('=')
             && ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"].contains(&name)
         {
@@ -273,12 +257,6 @@ pub(crate) fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgen
     Some(agents_of(words.iter().map(String::as_str), &dir))
 }
 
-fn split_at_nul(bytes: &[u8]) -> Vec<String> {
-    let words = bytes.split(|byte| *byte == 0);
-    words.map(|word| String::from_utf8_lossy(word).into_owned()).collect()
-}
-
-/// A failed request to a metrics agent.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MetricsError {
     #[error("did not respond within {} s", .0.as_secs())]
@@ -313,9 +291,7 @@ impl MetricsError {
             }
             Self::Http(error) => error.to_string(),
             Self::NotJolokia(_) => "the response is not JSON".to_owned(),
-            Self::Jolokia { status, .. } => {
-                format!("Jolokia returned {}", jolokia_failure(*status, ""))
-            }
+            Self::Jolokia { status, .. } => format!("Jolokia returned {}", jolokia_failure(*status, "")),
             _ => format!("the agent {self}"),
         }
     }
@@ -326,87 +302,49 @@ fn jolokia_failure(status: Option<u64>, message: &str) -> String {
     format!("{status} {message}").trim_end().to_owned()
 }
 
-/// The result of the latest request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct MetricsAnswer {
-    /// The sequence number, from 1. A different number means a new result.
-    pub number: u64,
-    /// The metrics, or the failure as a clause.
-    pub said: Result<StartupMetrics, String>,
-}
+/// The metrics, or the failure as a clause.
+type MetricsAnswer = Result<StartupMetrics, String>;
 
 /// A polling thread. Dropping this value stops it.
 #[derive(Debug)]
-pub(crate) struct MetricsPoll {
-    shared: Arc<Shared>,
+pub(super) struct MetricsPoll {
+    answers: Receiver<MetricsAnswer>,
+    _stop: Sender<()>,
 }
 
 impl MetricsPoll {
     /// Starts polling. Each round uses the first of `agents` that responds. Returns `None` if `agents` is empty.
-    pub(crate) fn start(agents: Vec<MetricsAgent>) -> Option<Self> {
+    pub(super) fn start(agents: Vec<MetricsAgent>) -> Option<Self> {
         if agents.is_empty() {
             return None;
         }
         for agent in &agents {
             tracing::debug!(target: "metrics", kind = ?agent.kind, port = agent.port, "Polling a metrics agent.");
         }
-        let shared = Arc::new(Shared::default());
-        let of_thread = Arc::clone(&shared);
-        std::thread::spawn(move || poll_until_stopped(&agents, &of_thread));
-        Some(Self { shared })
+        let (sender, answers) = channel();
+        let (stop, stopped) = channel::<()>();
+        std::thread::spawn(move || {
+            let mut responding = vec![None; agents.len()];
+            loop {
+                let _ = sender.send(ask(&agents, &mut responding));
+                if stopped.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
+                    return;
+                }
+            }
+        });
+        Some(Self { answers, _stop: stop })
     }
 
-    /// Returns the latest result; `None` until the first round has finished.
-    pub(crate) fn answer(&self) -> Option<MetricsAnswer> {
-        self.shared.lock().answer.clone()
-    }
-}
-
-impl Drop for MetricsPoll {
-    fn drop(&mut self) {
-        self.shared.lock().stop = true;
-        self.shared.changed.notify_all();
-    }
-}
-
-#[derive(Debug, Default)]
-struct Shared {
-    state: Mutex<Polled>,
-    changed: Condvar,
-}
-
-#[derive(Debug, Default)]
-struct Polled {
-    answer: Option<MetricsAnswer>,
-    stop: bool,
-}
-
-impl Shared {
-    fn lock(&self) -> MutexGuard<'_, Polled> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-fn poll_until_stopped(agents: &[MetricsAgent], shared: &Shared) {
-    let mut number = 0;
-    let mut responding = vec![None; agents.len()];
-    loop {
-        let result = ask(agents, &mut responding);
-        number += 1;
-        let mut state = shared.lock();
-        state.answer = Some(MetricsAnswer { number, said: result });
-        let waited = shared.changed.wait_timeout_while(state, PAUSE, |state| !state.stop);
-        let (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
-        if state.stop {
-            return;
-        }
+    /// Returns the newest result, if a round has finished since the last call.
+    pub(super) fn new_answer(&self) -> Option<MetricsAnswer> {
+        self.answers.try_iter().last()
     }
 }
 
 /// Returns the metrics of the first agent that responds, or the first error if none does.
 ///
 /// `responding` holds the last outcome of each agent, so that only changes are logged.
-fn ask(agents: &[MetricsAgent], responding: &mut [Option<bool>]) -> Result<StartupMetrics, String> {
+fn ask(agents: &[MetricsAgent], responding: &mut [Option<bool>]) -> MetricsAnswer {
     let mut first_error = None;
     for (agent, responding) in agents.iter().zip(responding) {
         let result = ask_one(agent);
@@ -433,14 +371,8 @@ fn ask(agents: &[MetricsAgent], responding: &mut [Option<bool>]) -> Result<Start
 
 fn ask_one(agent: &MetricsAgent) -> Result<StartupMetrics, MetricsError> {
     match agent.kind {
-        AgentKind::JmxExporter => {
-            let text = get(agent, &agent.path, TIMEOUT)?;
-            Ok(parse_prometheus(&String::from_utf8_lossy(&text)))
-        }
-        AgentKind::Jolokia => {
-            let path = format!("{}{}", agent.path, JOLOKIA_REQUEST);
-            parse_jolokia(&get(agent, &path, TIMEOUT)?)
-        }
+        AgentKind::JmxExporter => Ok(parse_prometheus(&String::from_utf8_lossy(&get(agent, &agent.path, TIMEOUT)?))),
+        AgentKind::Jolokia => parse_jolokia(&get(agent, &format!("{}{JOLOKIA_REQUEST}", agent.path), TIMEOUT)?),
     }
 }
 
@@ -510,10 +442,6 @@ fn split_labels(text: &str) -> Option<(Vec<(String, String)>, &str)> {
 }
 
 /// Returns the recovery gauges in Jolokia's response. The beans exist only during recovery, so the result is otherwise empty.
-///
-/// # Errors
-///
-/// Fails if the text is not JSON or Jolokia reports an error.
 pub(super) fn parse_jolokia(text: &[u8]) -> Result<StartupMetrics, MetricsError> {
     let answer: Value = serde_json::from_slice(text).map_err(MetricsError::NotJolokia)?;
     let mut metrics = StartupMetrics::default();

@@ -28,17 +28,16 @@ pub(crate) use heap::{Heap, heap_of};
 pub(crate) use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};
 pub(crate) use jar::{JarVersion, version_of_jar_dir};
 pub(crate) use kernel_log::DeviceErrors;
-pub(crate) use metrics::{MetricsPoll, agents_of_process};
+pub(crate) use metrics::agents_of_process;
 pub(crate) use process::{BrokerProcess, ProcessConfig, find_brokers, is_broker, log_dirs_in_use, open_under};
 pub(crate) use protected::{is_protected, protected_program};
 pub(crate) use script::Script;
 pub(crate) use script::supervisord::SupervisedProgram;
 pub(crate) use start_command::{StartCommand, jar_dirs_in};
 pub(crate) use startup::{
-    CatchUp, DirReport, EventSource, FirstPass, InferenceSources, InferredStartup, LoadedDir, LogBytes, LogOrigin,
-    PollInterval, ProcessIdentity, ProgressSource, RecoveryProgress, SETTLE, SegmentToRecover, StartupAttempt,
-    StartupHistory, StartupReport, StartupSources, StartupWatch, TimeEstimate, WorkReport, is_listening,
-    listening_here, log_file_of, reads_per_byte, server_log_of,
+    CatchUp, DirReport, EventSource, FirstPass, InferredStartup, LoadedDir, LogBytes, LogOrigin, ProcessIdentity,
+    ProgressSource, RecoveryProgress, SETTLE, SegmentToRecover, StartupAttempt, StartupHistory, StartupReport,
+    StartupWatch, TimeEstimate, WorkReport, is_listening, listening_here, log_file_of, reads_per_byte, server_log_of,
 };
 pub(crate) use supervisor::systemd::{
     DependencyFault, TimedPhase, UnitHistory, UnitState, UnitTimeout, is_start_limit_hit,

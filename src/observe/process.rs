@@ -24,11 +24,8 @@ pub(crate) enum ProcessConfig {
     Path(PathBuf),
     /// The path is relative to a working directory that only the broker's user or root can read.
     UnknownDir { named: PathBuf },
-    /// The file is in the process's own mount namespace (a container).
-    Elsewhere {
-        /// The path inside that namespace.
-        inside: PathBuf,
-    },
+    /// The file has this path in the process's own mount namespace (a container).
+    Elsewhere { inside: PathBuf },
     /// The command line names no file.
     Unnamed,
 }
@@ -37,7 +34,6 @@ pub(crate) enum ProcessConfig {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BrokerProcess {
     pub pid: u32,
-    /// The user it runs as.
     pub uid: u32,
     /// Its `server.properties`.
     pub config: ProcessConfig,
@@ -185,8 +181,7 @@ fn is_elsewhere(proc: &Path, dir: &Path) -> bool {
     match (namespace(proc.join("self")), namespace(dir.to_owned())) {
         (Some(ours), Some(theirs)) if ours != theirs => {
             // Services with private mounts (ProtectSystem= and the like) see the same files at the same places.
-            fs::metadata(dir.join("root/")).map(|meta| (meta.dev(), meta.ino())).ok()
-                != fs::metadata("/").map(|meta| (meta.dev(), meta.ino())).ok()
+            file_identity(&dir.join("root/")) != file_identity(Path::new("/"))
         }
         // Another user's namespace is hidden, but its mount table is not.
         (_, None) => (root_mount(&proc.join("self")).zip(root_mount(dir))).is_some_and(|(ours, theirs)| ours != theirs),
@@ -261,9 +256,19 @@ fn lossy(word: &[u8]) -> String {
 
 /// Returns a process's environment, or nothing if it is not readable.
 fn environment(dir: &Path) -> BTreeMap<String, String> {
-    let text = lossy(&fs::read(dir.join("environ")).unwrap_or_default());
-    let pairs = text.split('\0').filter_map(|pair| pair.split_once('='));
+    let variables = words_in(&dir.join("environ"));
+    let pairs = variables.iter().filter_map(|pair| pair.split_once('='));
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+}
+
+/// Returns the words of a process's `cmdline` or `environ`, or none if the file is not readable.
+pub(crate) fn words_in(file: &Path) -> Vec<String> {
+    lossy(&fs::read(file).unwrap_or_default()).split_terminator('\0').map(str::to_owned).collect()
+}
+
+/// Returns the device and the inode of a file.
+pub(crate) fn file_identity(path: &Path) -> Option<(u64, u64)> {
+    fs::metadata(path).ok().map(|stat| (stat.dev(), stat.ino()))
 }
 
 /// Returns the systemd service that a cgroup path ends in.

@@ -2,6 +2,7 @@
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 
 use crate::client::network;
 
@@ -32,4 +33,11 @@ pub(crate) fn protected_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
     let mut files = std::env::split_paths(&path).map(|dir| dir.join(name));
     files.find(|file| file.is_file() && is_protected(file))
+}
+
+/// Prepares a protected program that gets no input, and whose error messages are dropped.
+pub(super) fn quiet_command(name: &str) -> Option<Command> {
+    let mut command = Command::new(protected_program(name)?);
+    command.stdin(Stdio::null()).stderr(Stdio::null());
+    Some(command)
 }

@@ -161,36 +161,42 @@ impl StartupJson {
                 line.advice = self.step.clone().or(line.advice);
                 JsonReport::new(out).line_of("progress", &line)
             }
-            Update::LastStop(stop) => JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
-                code: "last_stop",
-                severity: stop.problem.as_ref().map_or(Severity::Routine, |problem| problem.finding.severity),
-                dir: None,
-                partition: None,
-                base_offset: None,
-                lost_bytes: None,
-                text: &stop.text,
-                next: stop.next.as_deref().unwrap_or_default(),
-            })),
+            Update::LastStop(stop) => {
+                let severity = stop.problem.as_ref().map_or(Severity::Routine, |problem| problem.finding.severity);
+                write_finding(out, "last_stop", severity, &stop.text, stop.next.as_deref().unwrap_or_default())
+            }
             Update::OfflineReads(bytes) => {
                 self.reads.bytes = bytes;
                 Ok(())
             }
             Update::Verdict { text, step } => {
                 self.step = step.map(str::to_owned);
-                JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
-                    code: "startup_verdict",
-                    severity: step.map_or(Severity::Routine, |_| Severity::Fatal),
-                    dir: None,
-                    partition: None,
-                    base_offset: None,
-                    lost_bytes: None,
-                    text,
-                    next: step.unwrap_or("Wait."),
-                }))
+                let severity = if step.is_some() { Severity::Fatal } else { Severity::Routine };
+                write_finding(out, "startup_verdict", severity, text, step.unwrap_or("Wait."))
             }
             Update::WaitingForProcess | Update::WaitingForLog | Update::UnknownLayout | Update::WithoutLog(_) => Ok(()),
         }
     }
+}
+
+/// Prints a finding about the whole broker.
+fn write_finding(
+    out: &mut dyn Write,
+    code: &'static str,
+    severity: Severity,
+    text: &str,
+    next: &str,
+) -> io::Result<()> {
+    JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
+        code,
+        severity,
+        dir: None,
+        partition: None,
+        base_offset: None,
+        lost_bytes: None,
+        text,
+        next,
+    }))
 }
 
 /// Prints the problems that block the next startup, and the summary.
@@ -199,16 +205,8 @@ fn write_outcome_json(out: &mut dyn Write, outcome: &StartupOutcome, exit: Exit)
         JsonReport::new(out).problem(problem)?;
     }
     for found in &outcome.diagnoses {
-        JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
-            code: found.code,
-            severity: if found.harm == Harm::Note { Severity::Routine } else { Severity::Warning },
-            dir: None,
-            partition: None,
-            base_offset: None,
-            lost_bytes: None,
-            text: &found.reason,
-            next: &found.step_text(),
-        }))?;
+        let severity = if found.harm == Harm::Note { Severity::Routine } else { Severity::Warning };
+        write_finding(out, found.code, severity, &found.reason, &found.step_text())?;
     }
     let step = outcome.step();
     let mut parts = vec![outcome.headline()];
@@ -227,15 +225,15 @@ fn write_outcome_json(out: &mut dyn Write, outcome: &StartupOutcome, exit: Exit)
     )
 }
 
-/// Builds the JSON `progress` line. `history` has the earlier startups, and `foresight` predicts whether a timeout will
+/// Builds the JSON `progress` line. `history` has the earlier startups, and `forecast` predicts whether a timeout will
 /// kill this one.
 fn startup_line<'a>(
     report: &'a StartupReport,
     history: Option<&'a StartupHistory>,
-    foresight: StartupForecast,
+    forecast: StartupForecast,
 ) -> StartupLine<'a> {
-    let killed_at = foresight.killed.as_ref().and_then(|kill| time(kill.at));
-    let kill = foresight.killed.or(foresight.limit);
+    let killed_at = forecast.killed.as_ref().and_then(|kill| time(kill.at));
+    let kill = forecast.killed.or(forecast.limit);
     let (logs_done, logs_total) = report.logs();
     let progress = report.progress;
     let left = progress.and_then(|progress| progress.left);
@@ -243,6 +241,36 @@ fn startup_line<'a>(
         let ms = of(&left?);
         time(Timestamp(report.at.0.saturating_add(ms)))
     };
+    let dirs = report.dirs.iter().map(|dir| StartupDirLine {
+        dir: &dir.path,
+        unclean: dir.unclean,
+        offline: dir.offline,
+        bytes_done: dir.progress.map(|progress| progress.bytes_done),
+        bytes_total: dir.progress.map(|progress| progress.bytes_total),
+        bytes_per_s: dir.progress.and_then(|progress| progress.bytes_per_s),
+        logs_done: dir.logs_done,
+        logs_total: dir.logs_total,
+        logs_source: dir.logs_by.map(ProgressSource::name),
+        left_ms: dir.progress.and_then(|progress| Some(progress.left?.likely_ms)),
+    });
+    let threads = report.works.iter().filter_map(|work| {
+        Some(StartupThreadLine {
+            dir: &report.dirs.get(work.dir)?.path,
+            thread: work.thread,
+            partition: &work.name,
+            base_offset: work.base_offset.0,
+            segments_done: work.segments_done,
+            segments_total: work.segments,
+            bytes_done: work.bytes_total.map(|_| work.bytes_done),
+            bytes_total: work.bytes_total,
+        })
+    });
+    let sources = report.sources.iter().map(|source| StartupSourceLine {
+        source: source.source.name(),
+        at: source.at.and_then(time),
+        trouble: source.trouble.as_deref(),
+        turned: source.turned,
+    });
     StartupLine {
         at: time(report.at),
         phase: phase_name(report.phase),
@@ -261,7 +289,7 @@ fn startup_line<'a>(
         failed_startups: history.map(|history| history.failed.len() as u64),
         could_end_it: history.map_or_default(kill_risks),
         not_seen: history.map_or(&[], |history| &history.supervision.unseen),
-        crash_loop: foresight.crash_loop,
+        crash_loop: forecast.crash_loop,
         killed_at,
         limit_at: kill.as_ref().and_then(|kill| time(kill.at)),
         killed_by: kill.as_ref().map(|kill| kill.who.clone()),
@@ -274,49 +302,10 @@ fn startup_line<'a>(
         }),
         retention_segments: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.segments),
         retention_bytes: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.bytes),
-        advice: foresight.advice,
-        dirs: report
-            .dirs
-            .iter()
-            .map(|dir| StartupDirLine {
-                dir: &dir.path,
-                unclean: dir.unclean,
-                offline: dir.offline,
-                bytes_done: dir.progress.map(|progress| progress.bytes_done),
-                bytes_total: dir.progress.map(|progress| progress.bytes_total),
-                bytes_per_s: dir.progress.and_then(|progress| progress.bytes_per_s),
-                logs_done: dir.logs_done,
-                logs_total: dir.logs_total,
-                logs_source: dir.logs_by.map(ProgressSource::name),
-                left_ms: dir.progress.and_then(|progress| Some(progress.left?.likely_ms)),
-            })
-            .collect(),
-        threads: report
-            .works
-            .iter()
-            .filter_map(|work| {
-                Some(StartupThreadLine {
-                    dir: &report.dirs.get(work.dir)?.path,
-                    thread: work.thread,
-                    partition: &work.name,
-                    base_offset: work.base_offset.0,
-                    segments_done: work.segments_done,
-                    segments_total: work.segments,
-                    bytes_done: work.bytes_total.map(|_| work.bytes_done),
-                    bytes_total: work.bytes_total,
-                })
-            })
-            .collect(),
-        sources: report
-            .sources
-            .iter()
-            .map(|source| StartupSourceLine {
-                source: source.source.name(),
-                at: source.at.and_then(time),
-                trouble: source.trouble.as_deref(),
-                turned: source.turned,
-            })
-            .collect(),
+        advice: forecast.advice,
+        dirs: dirs.collect(),
+        threads: threads.collect(),
+        sources: sources.collect(),
     }
 }
 

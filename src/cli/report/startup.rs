@@ -32,7 +32,7 @@ pub(in crate::cli) struct StartupText {
     reads: OfflineReads,
     forecast: StartupForecast,
     has_first_pass: bool,
-    /// Whether the newest verdict tells the operator to act instead of waiting. It is `None` until there is one.
+    /// Whether the newest verdict asks the operator to act instead of waiting. It is `None` until there is one.
     has_step: Option<bool>,
     /// The state of the sources when they were last printed.
     sources: Option<String>,

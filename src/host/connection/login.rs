@@ -22,6 +22,7 @@ use crate::host::launch::{Launch, Launches};
 use crate::host::ports::is_dedicated_controller;
 use crate::metadata::MetadataImage;
 use crate::observe::cluster::SAMPLE_TIMEOUT;
+use crate::observe::process::words_in;
 use crate::observe::{BrokerProcess, find_brokers, is_protected};
 use crate::settings::broker_login::{LoginSources, PeerListener, Peers, is_remembered, is_requested};
 use crate::settings::input::{input_in_memory, read_settings_file};
@@ -265,7 +266,10 @@ impl Jvm {
         let named_id = named.as_ref().map(|user| user.uid);
         let user = reading_user(named, launch, candidate, config)?;
         let (cwd, variables, command_line) = match process {
-            Some(process) => (process.cwd.clone(), process.variables(proc), command_line(&process)),
+            Some(process) => {
+                let command_line = words_in(&proc.join(format!("{}/cmdline", process.pid)));
+                (process.cwd.clone(), process.variables(proc), command_line)
+            }
             None => (launch.cwd.clone(), launch.variables.clone(), Vec::new()),
         };
         let properties = broker_jvm_properties(&variables, &command_line);
@@ -314,9 +318,4 @@ fn process_user(process: &BrokerProcess) -> Option<Arc<User>> {
         list.split_whitespace().filter_map(|id| id.parse::<u32>().ok())
     };
     Some(User::with_groups(ids("Uid:").next()?, ids("Gid:").take(1).chain(ids("Groups:")).collect()))
-}
-
-fn command_line(process: &BrokerProcess) -> Vec<String> {
-    let line = std::fs::read(format!("/proc/{}/cmdline", process.pid)).unwrap_or_default();
-    String::from_utf8_lossy(&line).split('\0').map(str::to_owned).collect()
 }

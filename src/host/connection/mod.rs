@@ -57,7 +57,6 @@ pub(crate) struct HostBroker {
     pub node_id: i32,
     /// The cluster id from `meta.properties`, if it can be read.
     pub cluster_id: Option<String>,
-    /// The directories in `log.dirs`.
     pub log_dirs: Vec<PathBuf>,
 }
 
@@ -89,25 +88,11 @@ pub(crate) struct BlockingClient {
 
 impl BlockingClient {
     /// Adds a runtime to a client that has no local broker.
-    ///
-    /// # Errors
-    ///
-    /// The runtime cannot be created.
     pub(crate) fn of(client: Client, found_by: &str) -> Result<Self, OpError> {
-        Ok(Self {
-            client: Arc::new(client),
-            found_by: found_by.to_owned(),
-            node_id: None,
-            host: None,
-            runtime: runtime()?,
-        })
+        Self::of_live(LiveClient { client: Arc::new(client), found_by: found_by.to_owned(), node_id: None, host: None })
     }
 
     /// Returns a client of the cluster that `--bootstrap` names, or else of this host's broker.
-    ///
-    /// # Errors
-    ///
-    /// As for [`live_client`].
     pub(crate) fn new(context: &Context) -> Result<Self, OpError> {
         let entry = find_candidates(context).and_then(cluster_entry);
         let is_arbitrary = entry.as_ref().is_ok_and(|entry| entry.is_arbitrary);
@@ -121,11 +106,8 @@ impl BlockingClient {
 
     /// Returns a client of the cluster of a broker that is open already.
     pub(crate) fn of_host(host: &Host) -> Result<Self, OpError> {
-        Self::of_live(live_client_with(
-            host.context(),
-            Ok(host.candidate.clone()),
-            host.current_topics().image.clone(),
-        )?)
+        let image = host.current_topics().image.clone();
+        Self::of_live(live_client_with(host.context(), Ok(host.candidate.clone()), image)?)
     }
 
     pub(crate) fn of_live(live: LiveClient) -> Result<Self, OpError> {

@@ -97,9 +97,8 @@ impl Launches {
         launches.add_idle_containers();
         let dirs = candidate.real_log_dirs();
         let has_dirs = |launch: &Launch| {
-            launch
-                .candidate(BrokerConfig::read_leniently_in)
-                .is_ok_and(|other| !other.real_log_dirs().is_disjoint(&dirs))
+            let other = launch.candidate(BrokerConfig::read_leniently_in);
+            other.is_ok_and(|other| !other.real_log_dirs().is_disjoint(&dirs))
         };
         let mounts_dirs = |launch: &Launch| {
             launch.container.as_ref().is_some_and(|files| dirs.iter().any(|dir| files.is_mounted(dir)))
@@ -119,12 +118,8 @@ impl Launches {
 
     /// Returns the volumes of the containers whose configuration is unknown.
     pub(in crate::host) fn unconfigured_volumes(&self) -> Vec<PathBuf> {
-        self.unconfigured
-            .iter()
-            .flat_map(|launch| &launch.container)
-            .flat_map(|files| &files.mounts)
-            .map(|mount| mount.1.clone())
-            .collect()
+        let mounts = self.unconfigured.iter().flat_map(|launch| &launch.container).flat_map(|files| &files.mounts);
+        mounts.map(|(_, on_host)| on_host.clone()).collect()
     }
 }
 
@@ -208,13 +203,8 @@ impl Launch {
 
     /// Keeps root from following the links in the volumes that have the log dirs of `broker`.
     pub(super) fn distrust_links(&self, broker: &BrokerConfig) {
-        let places = if self.pod.is_none()
-            && let Some(files) = &self.container
-        {
-            files.places()
-        } else {
-            Vec::new()
-        };
+        let files = if self.pod.is_none() { self.container.as_ref() } else { None };
+        let places = files.map_or_default(ContainerFiles::places);
         let is_volume = |dir: &Path| {
             dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|ancestor| ancestor.ends_with("volumes"))
         };

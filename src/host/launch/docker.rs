@@ -101,7 +101,8 @@ pub(super) struct DockerMount {
 #[derive(Clone, Deserialize, Default)]
 #[serde(rename_all = "PascalCase", default)]
 pub(super) struct HostConfig {
-    auto_remove: bool,
+    /// Whether it was started with `--rm`.
+    pub(super) auto_remove: bool,
     group_add: Option<Vec<String>>,
     tmpfs: Option<BTreeMap<PathBuf, String>>,
     binds: Option<Vec<String>>,
@@ -217,15 +218,6 @@ impl DockerContainer {
         command
     }
 
-    fn host_name(&self) -> &str {
-        &self.config.hostname
-    }
-
-    /// Returns the file that is its `/etc/hosts`.
-    fn hosts_file(&self) -> PathBuf {
-        if self.hosts_path.is_absolute() { self.hosts_path.clone() } else { self.home.join("hosts") }
-    }
-
     /// Returns its `--user`, and the groups of `--group-add`.
     pub(super) fn user(&self) -> (&str, Vec<String>) {
         (&self.config.user, self.host_config.group_add.clone().unwrap_or_default())
@@ -286,11 +278,6 @@ impl DockerContainer {
 
     pub(super) fn stop_seconds(&self) -> Option<u64> {
         self.config.stop_timeout.map(|timeout| u64::try_from(timeout).unwrap_or(u64::MAX))
-    }
-
-    /// Checks whether it was started with `--rm`.
-    pub(super) fn is_removed_at_exit(&self) -> bool {
-        self.host_config.auto_remove
     }
 
     /// Returns each mount point with its directory on the host.
@@ -367,7 +354,8 @@ impl DockerContainer {
 
     fn is_named(&self, host: &str, network: &str, endpoint: &Endpoint) -> bool {
         let short = host.strip_suffix(network).and_then(|rest| rest.strip_suffix('.')).unwrap_or(host);
-        let mut names = endpoint.aliases.iter().flatten().map(String::as_str).chain([self.name(), self.host_name()]);
+        let aliases = endpoint.aliases.iter().flatten().map(String::as_str);
+        let mut names = aliases.chain([self.name(), &self.config.hostname]);
         host == endpoint.ip_address
             || !DEFAULT_BRIDGES.contains(&network) && names.any(|name| name.eq_ignore_ascii_case(short))
     }
@@ -379,7 +367,8 @@ impl DockerContainer {
             let ip = words.next()?.parse().ok()?;
             words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
         };
-        read_text(&self.hosts_file()).unwrap_or_default().lines().filter_map(address).collect()
+        let file = if self.hosts_path.is_absolute() { self.hosts_path.clone() } else { self.home.join("hosts") };
+        read_text(&file).unwrap_or_default().lines().filter_map(address).collect()
     }
 
     /// Returns the addresses and the network namespace through which the container reaches `host`, or `None` if krescue
@@ -410,7 +399,7 @@ impl DockerContainer {
             return if is_inside { path(vec![ip], own.namespace()?) } else { None };
         }
         // Another container may have the address that a stopped one has left in its file.
-        let is_outdated = own.pid().is_none() && host == own.host_name();
+        let is_outdated = own.pid().is_none() && host == own.config.hostname;
         if !is_outdated && let Some(found) = path(own.in_hosts_file(host), own.namespace().unwrap_or_default()) {
             return Some(found);
         }

@@ -48,6 +48,17 @@ const SYSTEM_CONFIGS: [&str; 9] = [
     "/home/linuxbrew/.linuxbrew/etc/kafka",
     "/mnt/shared/config",
 ];
+/// A configuration in one of these places belongs to the host's installation.
+const SYSTEM_PLACES: [&str; 8] = [
+    "etc",
+    "usr/local/etc",
+    "home/linuxbrew/.linuxbrew/etc",
+    "var/snap",
+    "var/run",
+    "run",
+    "mnt/shared",
+    "tmp/strimzi.properties",
+];
 /// Confluent's image generates this file. A `server.properties` beside it is a sample.
 const GENERATED: &str = "/etc/kafka/kafka.properties";
 /// Cloudera Manager writes a new directory with a higher number for each startup.
@@ -172,20 +183,7 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
             return launch.server_logs.push(home.join("logs/server.log"));
         }
     }
-    let system = [
-        "etc",
-        "usr/local/etc",
-        "home/linuxbrew/.linuxbrew/etc",
-        "var/snap",
-        "var/run",
-        "run",
-        "mnt/shared",
-        "tmp/strimzi.properties",
-    ];
-    if !system.iter().any(|dir| config.starts_with(root.join(dir))) {
-        return;
-    }
-    if launch.jar.is_some() {
+    if launch.jar.is_some() || !SYSTEM_PLACES.iter().any(|place| config.starts_with(root.join(place))) {
         return;
     }
     let homes = homes(root, &mut Vec::new());

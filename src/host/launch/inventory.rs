@@ -42,14 +42,16 @@ pub(crate) struct EngineVolume {
     pub(super) is_anonymous: bool,
 }
 
-/// The arguments of `mount` with which the engine mounts a volume for its first container.
+/// The arguments of `mount` with which the engine mounts a volume for its first container. The aliases are the
+/// keys of Docker's `opts.json`.
 #[derive(Debug, Clone, Deserialize, Default)]
 #[serde(default)]
 struct VolumeOptions {
-    #[serde(rename = "type")]
+    #[serde(rename = "type", alias = "MountType")]
     kind: String,
-    #[serde(rename = "o")]
+    #[serde(rename = "o", alias = "MountOpts")]
     flags: String,
+    #[serde(alias = "MountDevice")]
     device: String,
 }
 
@@ -235,18 +237,6 @@ struct MountRequest {
     source: String,
 }
 
-/// A volume's `opts.json`.
-#[derive(Deserialize, Default)]
-#[serde(default)]
-struct StoredOptions {
-    #[serde(rename = "MountType")]
-    kind: String,
-    #[serde(rename = "MountOpts")]
-    flags: String,
-    #[serde(rename = "MountDevice")]
-    device: String,
-}
-
 fn read_json<T: DeserializeOwned>(file: &Path) -> Option<T> {
     serde_json::from_str(&read_text(file).ok()?).ok()
 }
@@ -284,11 +274,10 @@ fn stored_volumes(root: &Path, notes: &mut Vec<String>) -> Vec<EngineVolume> {
 }
 
 fn stored_volume(home: &Path) -> EngineVolume {
-    let StoredOptions { kind, flags, device } = read_json(&home.join("opts.json")).unwrap_or_default();
     EngineVolume {
         name: home.file_name().unwrap_or_default().to_string_lossy().into_owned(),
         mount_point: home.join("_data"),
-        options: Some(VolumeOptions { kind, flags, device }),
+        options: read_json(&home.join("opts.json")),
         ..EngineVolume::default()
     }
 }

@@ -91,10 +91,6 @@ pub(crate) struct RemovedDir {
     pub(crate) is_deleted: bool,
 }
 
-fn now_ms() -> i64 {
-    jiff::Timestamp::now().as_millisecond()
-}
-
 impl DockerContainer {
     /// Returns how far the container is with starting the broker, or `None` if no start is under way. It does not look
     /// for Kafka's process, so the answer is still `EntryScript` once Kafka runs.
@@ -116,9 +112,10 @@ impl DockerContainer {
             }
             // Podman has no state for a restart. A container is `exited` only once Podman has decided against one.
             ContainerEngine::Podman => {
+                let now_ms = jiff::Timestamp::now().as_millisecond();
                 matches!(state.status.as_str(), "stopped" | "initialized")
                     && self.host_config.has_restart_policy()
-                    && state.finished_at().is_some_and(|at| now_ms() - at.0 < MAX_CLEANUP_MS)
+                    && state.finished_at().is_some_and(|at| now_ms - at.0 < MAX_CLEANUP_MS)
             }
         };
         is_restarting.then_some(StartPhase::Restarting)
@@ -252,7 +249,7 @@ impl Launch {
     pub(crate) fn removal(&self, candidate: &BrokerCandidate) -> Option<Removal> {
         let container = self.docker.as_ref()?;
         let unit = self.container_unit.as_ref();
-        let is_automatic = container.is_removed_at_exit();
+        let is_automatic = container.host_config.auto_remove;
         let is_replaced = is_automatic || unit.is_some_and(ContainerUnit::removes_container);
         let prunes = unit.is_some_and(ContainerUnit::prunes_containers);
         let others = std::cell::LazyCell::new(|| container.others());
@@ -282,7 +279,8 @@ impl Launch {
         let configured =
             if candidate.has_configured_log_dirs() { &broker.log_dirs.value } else { &candidate.replaced_log_dirs };
         let metadata_dir = broker.metadata_dir().filter(|dir| !configured.contains(dir));
-        let project = unit.filter(|unit| unit.runs_project).into_iter().flat_map(|_| others.iter());
+        let project = if unit.is_some_and(|unit| unit.runs_project) { others.as_slice() } else { &[] };
+        let neighbors = project.iter().filter(|other| is_neighbor(other) && other.pid().is_some());
         Some(Removal {
             engine: container.engine,
             container: container.name().to_owned(),
@@ -292,10 +290,7 @@ impl Launch {
             prunes,
             unit: unit.map(|unit| unit.name.clone()),
             dirs: configured.iter().chain(metadata_dir).filter_map(removed).collect(),
-            neighbors: project
-                .filter(|other| is_neighbor(other) && other.pid().is_some())
-                .map(|other| other.name().into())
-                .collect(),
+            neighbors: neighbors.map(|other| other.name().into()).collect(),
         })
     }
 

@@ -25,20 +25,15 @@ use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_di
 use crate::plan::preflight::BrokerView;
 use crate::settings::{BrokerConfig, ProviderEnvironment, SettingSource, SettingsError, Sourced, own_variable};
 
-pub(crate) use self::container::LeftVolume;
-pub(crate) use self::container::{enter_container_of, entered, log_of_process};
+pub(crate) use self::container::{LeftVolume, enter_container_of, entered, log_of_process};
 pub(crate) use self::docker::ContainerStorage;
-pub(crate) use self::installation::DAEMON_OUTPUTS;
-pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
-pub(super) use self::inventory::engine_volumes;
-pub(super) use self::inventory::image_versions;
+pub(crate) use self::installation::{DAEMON_OUTPUTS, expand};
 pub(crate) use self::inventory::is_podman_silent;
-pub(crate) use self::lifecycle::ContainerRun;
-pub(crate) use self::lifecycle::{Removal, RemovedDir};
+pub(super) use self::inventory::{engine_volumes, image_versions};
+pub(crate) use self::lifecycle::{ContainerRun, Removal, RemovedDir};
 pub(crate) use self::service::BrokerService;
-pub(super) use self::sources::LastBroker;
-pub(super) use self::sources::Launches;
+pub(super) use self::sources::{LastBroker, Launches};
 pub(super) use crate::observe::container_engine::docker_dir;
 
 /// A way to read a broker's configuration: from its path, overrides, working directory and environment.

@@ -14,6 +14,7 @@ use super::{Launch, Launches, Standing};
 use crate::host::candidate::real_path;
 use crate::host::pod::Pod;
 use crate::observe::container_engine::ContainerEngine;
+use crate::observe::process::words_in;
 use crate::observe::server_log::LastRun;
 use crate::observe::{ContainerUnit, SupervisedProgram, is_protected};
 
@@ -136,9 +137,8 @@ fn console_log(program: &SupervisedProgram) -> Option<PathBuf> {
 
 /// Returns the `console_log` of the process `pid`, if supervisord has started it.
 pub(super) fn console_log_of_process(pid: u32) -> Option<PathBuf> {
-    let environment = std::fs::read(format!("/proc/{pid}/environ")).ok()?;
-    let environment = String::from_utf8_lossy(&environment);
-    let name = environment.split('\0').find_map(|variable| variable.strip_prefix("SUPERVISOR_PROCESS_NAME="))?;
+    let environment = words_in(Path::new(&format!("/proc/{pid}/environ")));
+    let name = environment.iter().find_map(|variable| variable.strip_prefix("SUPERVISOR_PROCESS_NAME="))?;
     let mut programs = programs(Path::new("/"));
     programs.retain(|program| program.name.rsplit(':').next() == Some(name));
     programs.dedup();

@@ -223,7 +223,7 @@ impl Pod {
         if is_private || RouteStore::is_in(shared) { shared } else { state_dir }
     }
 
-    /// Tells the plugin to leave this dashboard open once the broker runs. A new dashboard would not know what the
+    /// Asks the plugin to leave this dashboard open once the broker runs. A new dashboard would not know what the
     /// operator has confirmed.
     pub(crate) fn keep_dashboard(&self) -> io::Result<()> {
         files::write(&self.dir.join(format!("stay.{}", std::process::id())), "")

@@ -268,9 +268,7 @@ fn broker_container<'a>(pod: &'a Value, named: Option<&str>) -> Result<&'a Value
     found.ok_or_else(|| {
         let choices: Vec<&str> = containers.iter().map(name).collect();
         let message = match named {
-            _ if choices.is_empty() => {
-                return invalid("the pod has no containers".to_owned()).hint(HINT);
-            }
+            _ if choices.is_empty() => return invalid("the pod has no containers".to_owned()).hint(HINT),
             Some(named) => format!("the pod has no container named {named}"),
             None => "cannot tell which container runs the broker".to_owned(),
         };

@@ -9,7 +9,7 @@
 //! path with either marker is not trusted, because krescue could then repair the wrong log dirs.
 
 pub(super) mod supervisord;
-mod syntax;
+pub(super) mod syntax;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt as _;
@@ -81,7 +81,8 @@ impl Script {
     /// Reads the scripts that the command `words` in `file` runs.
     pub(super) fn of_command(
         root: &Path,
-        (file, words): (&Path, &[String]),
+        file: &Path,
+        words: &[String],
         environment: UnitEnvironment<'_>,
         cwd: Option<&Path>,
     ) -> Self {
@@ -102,8 +103,7 @@ impl Script {
     /// Returns the only start of a broker in the command of a container. It reads none of the container's scripts.
     pub(crate) fn of_container(words: &[String], variables: &BTreeMap<String, String>) -> Option<StartCommand> {
         let environment = UnitEnvironment { variables, is_complete: true, preparations: &[] };
-        let mut found =
-            Self::of_command(Path::new("/dev/null"), (Path::new("/command"), words), environment, None).found;
+        let mut found = Self::of_command(Path::new("/dev/null"), Path::new("/command"), words, environment, None).found;
         // Bitnami's script is known without being read, but writes the file first.
         let is_direct = words.iter().flat_map(|word| word.split_whitespace()).any(is_start);
         if is_direct && found.len() == 1 { found.pop() } else { None }
@@ -112,9 +112,7 @@ impl Script {
     /// Reads the script `text` alone. No path exists below its root, so it reads no file.
     #[cfg(feature = "testing")]
     pub(super) fn of_text(text: &str) -> Self {
-        Self::explore(Path::new("/dev/null"), |reader| {
-            reader.run(Path::new("/script"), text);
-        })
+        Self::explore(Path::new("/dev/null"), |reader| reader.run(Path::new("/script"), text))
     }
 
     /// Calls `read` once with every assignment, and again without each one that is in a branch, and merges the
@@ -328,7 +326,7 @@ impl ScriptReader {
         self.late.extend(late.cloned());
     }
 
-    /// Opens or closes a block. Nothing tells if or when the assignments of a function, loop or subshell apply.
+    /// Opens or closes a block. Nothing shows if or when the assignments of a function, loop or subshell apply.
     fn block(&mut self, blocks: &mut Vec<(&str, Option<Variables>)>, word: &str, is_function: bool) {
         match word {
             _ if blocks.len() > MAX_READS => {}
@@ -413,18 +411,14 @@ impl ScriptReader {
         match words.as_slice() {
             [] => self.forget(&all.join(" ")),
             ["[" | "[[" | "test", ..] => self.test = written.join(" "),
-            ["cd" | "pushd", dir] if *dir != "-" => {
-                self.assign("PWD", &self.absolute(dir).to_string_lossy());
-            }
+            ["cd" | "pushd", dir] if *dir != "-" => self.assign("PWD", &self.absolute(dir).to_string_lossy()),
             ["cd" | "pushd" | "popd", ..] => self.forget("PWD"),
             ["." | "source", other] => {
                 let is_tested = written.get(1).is_some_and(|word| test.contains(word.trim_matches('"')));
                 self.source(&self.absolute(other), is_tested);
             }
             ["." | "source" | "alias", ..] => self.variables.doubt_all(),
-            ["eval", code @ ..] if code.iter().all(|word| is_known(word)) => {
-                self.run(file, &code.join(" "));
-            }
+            ["eval", code @ ..] if code.iter().all(|word| is_known(word)) => self.run(file, &code.join(" ")),
             ["eval", ..] => {
                 self.follow(file, &all);
                 self.variables.doubt_all();

@@ -67,13 +67,12 @@ impl SupervisedProgram {
         let process = section.value("process_name").unwrap_or(program);
         let process = process.replace("%(program_name)s", program).replace("%(process_num)02d", "00");
         let group = all.iter().find(|section| section.groups(program)).map_or(program, |section| &section.name);
-        let script = Script::explore(Path::new("/"), |reader| {
-            reader.run(file, &as_script(file, &text));
-        });
+        let script = Script::explore(Path::new("/"), |reader| reader.run(file, &as_script(file, &text)));
         let stop_seconds = section.value("stopwaitsecs").and_then(|seconds| seconds.parse().ok());
         let inherited_user =
             || all.iter().find(|section| section.kind == "supervisord")?.value("user").filter(|user| *user != "root");
         let output = section.value("stdout_logfile").map(|file| file.replace("%(program_name)s", program));
+        let autorestart = section.value("autorestart").unwrap_or_default();
         Some(Self {
             output: output.map(PathBuf::from).filter(|file| file.is_absolute() && !file.starts_with("/dev")),
             user: section.value("user").or_else(inherited_user).map(str::to_owned),
@@ -81,9 +80,7 @@ impl SupervisedProgram {
             name: if *group == process && process != "all" { process } else { format!("{group}:{process}") },
             configs: script.found.into_iter().filter_map(|command| command.config).collect(),
             stop_seconds: stop_seconds.unwrap_or(STOP_WAIT_SECONDS),
-            is_restarted: !NO
-                .iter()
-                .any(|no| section.value("autorestart").is_some_and(|setting| setting.eq_ignore_ascii_case(no))),
+            is_restarted: !NO.iter().any(|no| autorestart.eq_ignore_ascii_case(no)),
         })
     }
 

@@ -78,7 +78,7 @@ fn bracketed(text: &str) -> Option<&str> {
     text.get(2..end)
 }
 
-pub(super) fn is_name_char(c: char) -> bool {
+pub(in crate::observe) fn is_name_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }
 
@@ -196,7 +196,7 @@ fn dir_name(path: &str) -> String {
     }
 }
 
-pub(super) fn base_name(path: &str) -> &str {
+pub(in crate::observe) fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 

@@ -12,7 +12,6 @@ use super::failure::errors_in;
 const SIGNATURES_TOML: &str = include_str!("../../../assets/signatures.toml");
 static SIGNATURES: LazyLock<SignatureTable> = LazyLock::new(|| toml::from_str(SIGNATURES_TOML).unwrap_or_default());
 
-/// What an error is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ErrorCauseKind {

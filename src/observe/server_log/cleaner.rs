@@ -21,7 +21,6 @@ const SLACK_MS: i64 = 2000;
 /// trimmed until the broker restarts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct UncleanablePartition {
-    /// The partition that the cleaner no longer cleans.
     pub partition: TopicPartition,
     /// The time of the log line, in the broker's time zone.
     pub at: String,
@@ -147,8 +146,8 @@ impl OneFile {
             self.started = Some(at);
         } else if let Some(partition) = given_up(message) {
             self.given_up.retain(|(_, of)| of.partition != partition);
-            let given_up = UncleanablePartition { partition, at: time_of(&at.to_string()), cause: None };
-            self.given_up.push((at, given_up));
+            let without_ms = at.to_string().get(..19).unwrap_or_default().to_owned();
+            self.given_up.push((at, UncleanablePartition { partition, at: without_ms, cause: None }));
             self.wants_cause = PendingCause::GivenUp;
         } else if message.contains("kafka-log-cleaner-thread-") && message.contains("Error due to") {
             self.died = Some((at, "an error that the log does not name".to_owned()));
@@ -201,11 +200,6 @@ fn cleaned(message: &str) -> Option<TopicPartition> {
 fn partition_of(name: &str) -> Option<TopicPartition> {
     let (topic, partition) = name.rsplit_once('-')?;
     Some(TopicPartition::new(topic, partition.parse().ok()?))
-}
-
-/// Returns a line's time without its ms: `2026-11-30 07:51:11`.
-fn time_of(time: &str) -> String {
-    time.get(..19).unwrap_or_default().to_owned()
 }
 
 /// Returns the end of a file and its mtime in Unix ms.

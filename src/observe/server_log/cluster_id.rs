@@ -9,7 +9,8 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use super::last_run::{journal_end, log_end};
+use super::journal::journal_end;
+use super::last_run::log_end;
 use crate::terms::limits;
 
 /// The cluster id with which a node has started.

@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::event::StartupEvent;
 use super::exception::{cause, java_line, jvm_failure, nested_cause};
 use super::failed_start::is_error;
 use super::files::{self, FileTail};
-use super::last_run::{ends_of, journal_lines, newest_failure};
+use super::journal::journal_lines;
+use super::last_run::{ends_of, newest_failure};
 use super::layout::{RedactedLine, pattern};
 use super::line::{LineTime, LogLevel, LogLine};
 use super::reader::ServerLogReader;
@@ -36,7 +36,7 @@ const MAX_POLL_BYTES: u64 = limits::LAST_RUN.bytes();
 const CURSOR_LINE: &[u8] = b"-- cursor: ";
 
 /// A message of the log, with the lines that belong to it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct LogEntry {
     /// A later entry has a greater id, also if the log was opened again.
     pub(crate) id: u64,
@@ -114,16 +114,8 @@ struct Window {
 }
 
 impl EntryReader {
-    /// Returns a reader for a log that was last written at `written_ms`, which dates a layout without dates.
-    fn written_around(written_ms: i64) -> Self {
-        let mut reader = Self::default();
-        reader.reader.written_around(written_ms);
-        reader
-    }
-
-    /// Notes that bytes were skipped before the next ones.
-    fn skip_to_next_line(&mut self) {
-        self.is_inside_line = true;
+    fn written_around(ms: Option<i64>) -> Self {
+        Self { reader: ServerLogReader::written_around(ms), ..Self::default() }
     }
 
     pub(crate) fn feed(&mut self, mut bytes: &[u8]) {
@@ -152,12 +144,7 @@ impl EntryReader {
     /// Returns the id of the entry that has the error of the newest failed run, matched by its time and its text.
     fn logged_cause(&self) -> Option<u64> {
         let problem = newest_failure(&self.startups)?;
-        let (StartupEvent::Error(text) | StartupEvent::Fatal(text) | StartupEvent::MetadataNotApplied { what: text }) =
-            &problem.event
-        else {
-            return None;
-        };
-        let text = printable(text);
+        let text = printable(problem.event.error_text()?);
         let is_at_that_time = |entry: &&Arc<LogEntry>| entry.time.is_none_or(|time| time == problem.time);
         let mut candidates = self.window.entries.iter().rev().filter(is_at_that_time);
         let same_text = candidates.clone().find(|entry| entry.message.contains(&text));
@@ -217,17 +204,8 @@ impl Window {
 
     fn push(&mut self, time: Option<LineTime>, level: Option<LogLevel>, message: &str, logger: &str) -> u64 {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
-        let mut entry = LogEntry {
-            id,
-            time,
-            level,
-            message: printable(message),
-            logger: printable(logger),
-            folded: Vec::new(),
-            omitted: 0,
-            exception: None,
-            pattern: 0,
-        };
+        let mut entry =
+            LogEntry { id, time, level, message: printable(message), logger: printable(logger), ..LogEntry::default() };
         entry.update_pattern();
         self.bytes += size_of_line(&entry.message);
         self.entries.push_back(Arc::new(entry));
@@ -309,20 +287,20 @@ impl LogFollower {
             LogLocation::File(path) => Self::of_file(path),
             LogLocation::Journal(unit) => Ok(Self {
                 input: Input::Journal { unit: unit.clone(), cursor: None },
-                reader: EntryReader::written_around(jiff::Timestamp::now().as_millisecond()),
+                reader: EntryReader::written_around(None),
             }),
         }
     }
 
     fn of_file(path: &Path) -> io::Result<Self> {
         let tail = FileTail::open(path)?;
-        let mut reader = EntryReader::written_around(tail.written_at()?);
+        let mut reader = EntryReader::written_around(Some(tail.written_at()?));
         let left = MAX_POLL_BYTES.saturating_sub(tail.unread()?);
         if left > 0 {
             // The newest lines are worth showing even if an older file cannot be read.
             let (older, _) = ends_of(&files::rotated_files(path), left).unwrap_or_default();
             if older.iter().map(|text| text.len() as u64).sum::<u64>() == left {
-                reader.skip_to_next_line();
+                reader.is_inside_line = true;
             }
             for text in older {
                 reader.feed(&text);
@@ -349,22 +327,22 @@ impl LogFollower {
 
     /// Checks whether the log's path no longer exists.
     pub(crate) fn is_gone(&self) -> bool {
-        matches!(&self.input, Input::File(tail) if tail.is_gone())
+        matches!(&self.input, Input::File(tail) if tail.is_gone)
     }
 }
 
 fn poll_file(tail: &mut FileTail, reader: &mut EntryReader) -> io::Result<bool> {
-    refresh_output(tail.path());
+    refresh_output(&tail.path);
     if tail.skip_to_last(MAX_POLL_BYTES)? {
         reader.end_file();
-        reader.skip_to_next_line();
+        reader.is_inside_line = true;
     }
     let mut buffer = Vec::new();
     let mut read = 0;
     while read < MAX_POLL_BYTES {
-        let rotations = tail.turned();
+        let rotations = tail.rotations;
         tail.read(&mut buffer)?;
-        if tail.turned() != rotations {
+        if tail.rotations != rotations {
             reader.end_file();
         }
         if buffer.is_empty() {

@@ -17,6 +17,8 @@ pub(super) const NOT_REGISTERED: &str = "Shutting down because we were unable to
 pub(super) const RAFT_CLIENT: &str = "[RaftManager ";
 
 /// A startup event in the server log. Paths are as the broker sees them.
+///
+/// A `log` is a partition, and `dir` is its log dir. `done` counts the dir's finished partitions, including this one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StartupEvent {
@@ -24,24 +26,15 @@ pub enum StartupEvent {
     ProcessStarted,
     /// Kafka is about to load the partitions.
     LoadingLogs,
-    /// A log dir has no clean shutdown marker, so its partitions are recovered.
-    DirUnclean {
-        /// The log dir whose partitions are recovered.
-        dir: String,
-        /// The number of its partitions; 0 before Kafka 3.5, which does not log it here.
-        logs: u64,
-    },
+    /// A log dir has no clean shutdown marker, so its partitions are recovered. `logs` is 0 before Kafka 3.5, which
+    /// does not log their number here.
+    DirUnclean { dir: String, logs: u64 },
     /// A log dir has a clean shutdown marker, so its partitions are loaded without recovery.
-    DirClean {
-        /// The log dir whose partitions are loaded without recovery.
-        dir: String,
-        logs: u64,
-    },
+    DirClean { dir: String, logs: u64 },
     /// A log dir has no partitions.
     DirEmpty { dir: String },
     /// A segment is about to be read.
     SegmentBegun {
-        /// The name of the partition that this happened in.
         log: String,
         dir: String,
         base_offset: Offset,
@@ -49,93 +42,30 @@ pub enum StartupEvent {
         of: Option<(u64, u64)>,
     },
     /// A producer snapshot was written: during recovery, the segment that ends there is done.
-    SnapshotWritten {
-        /// The name of the partition that this happened in.
-        log: String,
-        offset: Offset,
-    },
-    LogLoaded {
-        log: LoadedLog,
-        dir: String,
-        /// The dir's finished partitions, including this one.
-        done: u64,
-        total: u64,
-    },
+    SnapshotWritten { log: String, offset: Offset },
+    /// Kafka has logged that a partition is loaded.
+    LogLoaded { log: LoadedLog, dir: String, done: u64, total: u64 },
     /// A partition has finished. This is inferred from its files, not logged.
-    LogDone {
-        dir: String,
-        name: String,
-        /// The dir's finished partitions, including this one.
-        done: u64,
-        total: u64,
-    },
-    /// A partition failed to load.
-    LogFailed {
-        /// The partition dir.
-        path: String,
-        dir: String,
-        /// The dir's finished partitions, including this one.
-        done: u64,
-        total: u64,
-    },
-    /// All partitions are loaded.
-    LogsLoaded {
-        /// The number of partitions, including failed ones.
-        logs: u64,
-        took_ms: u64,
-    },
-    /// A segment was truncated. Trimming a torn tail gives the same event.
-    Cut {
-        /// The name of the partition that this happened in.
-        log: String,
-        dir: String,
-        base_offset: Offset,
-        /// Its new end, exclusive.
-        offset: Offset,
-    },
-    /// A segment's bytes are invalid from a position on.
-    InvalidMessages {
-        file: String,
-        /// The first byte that is not valid.
-        position: Position,
-    },
+    LogDone { dir: String, name: String, done: u64, total: u64 },
+    /// The partition dir at `path` failed to load.
+    LogFailed { path: String, dir: String, done: u64, total: u64 },
+    /// All partitions are loaded. `logs` includes the failed ones.
+    LogsLoaded { logs: u64, took_ms: u64 },
+    /// A segment was truncated, and now ends before `offset`. Trimming a torn tail gives the same event.
+    Cut { log: String, dir: String, base_offset: Offset, offset: Offset },
+    /// A segment's bytes are invalid from `position` on.
+    InvalidMessages { file: String, position: Position },
     /// Kafka is about to empty a segment, because its offsets decrease or, from 4.0 on, because of any I/O error in its
     /// recovery. A truncation to the base offset confirms it. After a failed `mmap` the segment stays unchanged.
-    EmptyTried {
-        /// The name of the partition that this happened in.
-        log: String,
-        dir: String,
-        base_offset: Offset,
-    },
-    Emptied {
-        /// The name of the partition that this happened in.
-        log: String,
-        dir: String,
-        base_offset: Offset,
-    },
+    EmptyTried { log: String, dir: String, base_offset: Offset },
+    /// A truncation has confirmed an `EmptyTried`.
+    Emptied { log: String, dir: String, base_offset: Offset },
     /// The segments after a truncation point were deleted.
-    SegmentsDeleted {
-        /// The name of the partition that this happened in.
-        log: String,
-        dir: String,
-        /// The segments that Kafka deleted.
-        segments: Vec<RemovedSegment>,
-    },
+    SegmentsDeleted { log: String, dir: String, segments: Vec<RemovedSegment> },
     /// All segments were deleted, because the log end offset is below the log start offset.
-    AllDeleted {
-        /// The name of the partition that this happened in.
-        log: String,
-        dir: String,
-        log_end_offset: Offset,
-        log_start_offset: Offset,
-    },
+    AllDeleted { log: String, dir: String, log_end_offset: Offset, log_start_offset: Offset },
     /// A partition is not assigned to this broker, and its dir was renamed.
-    Stray {
-        /// Its partition dir before.
-        from: String,
-        /// Its partition dir now.
-        to: String,
-    },
+    Stray { from: String, to: String },
     /// A log dir is no longer served.
     DirOffline { dir: String },
     /// Kafka 3.9 or 4.0 recreated a partition from a lost log dir as an empty leader.
@@ -143,10 +73,7 @@ pub enum StartupEvent {
     /// A cleaner thread has died. The broker keeps running.
     CleanerDead,
     /// Metadata was not applied. The broker keeps running, but may not serve some partitions.
-    MetadataNotApplied {
-        /// Kafka's error message.
-        what: String,
-    },
+    MetadataNotApplied { what: String },
     /// The broker starts to register with this incarnation id, which also appears in the metadata log.
     Registering(String),
     /// The controller rejected the registration for now.
@@ -181,13 +108,20 @@ impl StartupEvent {
             if is_fatal(line) {
                 return Some(Self::Fatal(capped(message).to_owned()));
             }
-            let is_relevant = line.level >= LogLevel::Error && !is_noise(line);
+            if line.level < LogLevel::Error || is_noise(line) {
+                return None;
+            }
             // The dump of a controller's response differs at each retry.
-            is_relevant
-                .then(|| message.split(": InboundResponse(").next())
-                .flatten()
-                .map(|text| Self::Error(capped(text).to_owned()))
+            Some(Self::Error(capped(message.split(": InboundResponse(").next()?).to_owned()))
         })
+    }
+
+    /// Returns Kafka's message, if the event is an error.
+    pub(super) fn error_text(&self) -> Option<&str> {
+        match self {
+            Self::Error(text) | Self::Fatal(text) | Self::MetadataNotApplied { what: text } => Some(text),
+            _ => None,
+        }
     }
 
     /// Returns whether the event is part of a truncation of the KRaft metadata log.
@@ -262,9 +196,8 @@ fn plain(message: &str) -> Option<StartupEvent> {
         return log_loaded(rest);
     }
     if let Some(rest) = message.strip_prefix("Error while loading logs in ") {
-        let (path, rest) = rest
-            .rsplit_once("ms (")
-            .and_then(|(front, rest)| front.rsplit_once(" in ").map(|(path, _)| (path, rest)))?;
+        let (front, rest) = rest.rsplit_once("ms (")?;
+        let (path, _) = front.rsplit_once(" in ")?;
         let (done, total, dir) = completed_in(rest)?;
         return Some(StartupEvent::LogFailed { path: path.to_owned(), dir, done, total });
     }
@@ -281,8 +214,7 @@ fn plain(message: &str) -> Option<StartupEvent> {
         return Some(StartupEvent::DirUnclean { dir, logs });
     }
     if let Some(dir) = message.strip_prefix("No logs found to be loaded in ") {
-        let dir = dir.to_owned();
-        return Some(StartupEvent::DirEmpty { dir });
+        return Some(StartupEvent::DirEmpty { dir: dir.to_owned() });
     }
     if let Some(rest) = message.strip_prefix("Found invalid messages in log segment ") {
         let (file, rest) = rest.rsplit_once(" at byte offset ")?;
@@ -303,8 +235,7 @@ fn plain(message: &str) -> Option<StartupEvent> {
         return Some(StartupEvent::Signal(signal.trim().to_owned()));
     }
     if let Some(what) = message.strip_prefix("Encountered metadata publishing fault: ") {
-        let what = what.to_owned();
-        return Some(StartupEvent::MetadataNotApplied { what });
+        return Some(StartupEvent::MetadataNotApplied { what: what.to_owned() });
     }
     if message.starts_with("Exiting Kafka due to fatal exception") || message.starts_with("Encountered fatal fault: ") {
         return Some(StartupEvent::Fatal(message.to_owned()));

@@ -147,9 +147,7 @@ pub(super) fn add_exception(problem: &mut LoggedProblem, exception: String) {
 pub(super) fn add_detail(known: &mut String, detail: &str) {
     let outer_end = known.find(CAUSED_BY).unwrap_or(known.len());
     match detail.strip_prefix("at ") {
-        Some(frame) if !known.contains(FRAME) => {
-            known.insert_str(outer_end, &format!("{FRAME}{frame})"));
-        }
+        Some(frame) if !known.contains(FRAME) => known.insert_str(outer_end, &format!("{FRAME}{frame})")),
         None if !known.contains(message_of(detail)) => {
             known.replace_range(outer_end.., &format!("{CAUSED_BY}{detail}"));
         }
@@ -190,16 +188,9 @@ fn message_of(exception: &str) -> &str {
 
 /// Returns an error with its exception, as one line.
 fn describe(problem: &LoggedProblem) -> String {
-    let text = match &problem.event {
-        StartupEvent::Error(text) | StartupEvent::Fatal(text) | StartupEvent::MetadataNotApplied { what: text } => {
-            text.as_str()
-        }
-        _ => "",
-    };
+    let text = problem.event.error_text().unwrap_or_default();
     match &problem.cause {
-        Some(cause) if text.starts_with(NOT_REGISTERED) => {
-            format!("{}: {cause}", text.trim_end_matches('.'))
-        }
+        Some(cause) if text.starts_with(NOT_REGISTERED) => format!("{}: {cause}", text.trim_end_matches('.')),
         Some(cause) => format!("{text}: {cause}"),
         None => text.to_owned(),
     }
@@ -227,9 +218,7 @@ impl RegistrationObstacles {
         self.expects_exception = false;
         match event {
             Some(StartupEvent::ProcessStarted) => *self = Self::default(),
-            Some(StartupEvent::RegistrationRefused { .. }) => {
-                self.answer = first_sentence(line.message);
-            }
+            Some(StartupEvent::RegistrationRefused { .. }) => self.answer = first_sentence(line.message),
             Some(StartupEvent::Error(text)) if text.starts_with(RAFT_CLIENT) && is_known(text) => {
                 self.answer = first_sentence(text);
             }

@@ -47,44 +47,29 @@ pub(super) fn open_log(path: &Path) -> io::Result<File> {
 /// Follows a path like `tail -F`.
 #[derive(Debug)]
 pub(crate) struct FileTail {
-    path: PathBuf,
+    pub(crate) path: PathBuf,
     file: File,
     position: u64,
-    skipped: u64,
+    /// The bytes that were skipped because the backlog was too large.
+    pub(crate) skipped: u64,
     /// The position after the last skip, until the bytes there are read.
     skipped_to: Option<u64>,
-    turned: u64,
-    is_gone: bool,
+    /// The number of times the file was replaced or truncated. Reading then restarts at its beginning.
+    pub(crate) rotations: u64,
+    /// Whether the path no longer exists. The open file is still read.
+    pub(crate) is_gone: bool,
 }
 
 impl FileTail {
     /// Opens the file at `path`, at its beginning.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
         let file = open_log(path)?;
-        Ok(Self { path: path.to_owned(), file, position: 0, skipped: 0, skipped_to: None, turned: 0, is_gone: false })
-    }
-
-    pub(super) fn path(&self) -> &Path {
-        &self.path
+        let path = path.to_owned();
+        Ok(Self { path, file, position: 0, skipped: 0, skipped_to: None, rotations: 0, is_gone: false })
     }
 
     pub(crate) fn unread(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len().saturating_sub(self.position))
-    }
-
-    /// Returns the bytes that were skipped because the backlog was too large.
-    pub(crate) fn skipped(&self) -> u64 {
-        self.skipped
-    }
-
-    /// Returns the number of times the file was replaced or truncated. Reading then restarts at its beginning.
-    pub(crate) fn turned(&self) -> u64 {
-        self.turned
-    }
-
-    /// Returns whether the path no longer exists. The open file is still read.
-    pub(crate) fn is_gone(&self) -> bool {
-        self.is_gone
     }
 
     /// Clears `buffer` and reads the next chunk into it. It stays empty if there is no new data.
@@ -141,7 +126,7 @@ impl FileTail {
         };
         let other = (here.dev(), here.ino()) != (there.dev(), there.ino());
         if other || here.len() < self.position {
-            *self = Self { skipped: self.skipped, turned: self.turned + 1, ..Self::open(&self.path)? };
+            *self = Self { skipped: self.skipped, rotations: self.rotations + 1, ..Self::open(&self.path)? };
             tracing::debug!(target: "server_log", path = %self.path.display(), replaced = other, "The server log was rotated.");
         }
         Ok(())
@@ -286,7 +271,7 @@ mod tests {
                 break;
             }
         }
-        assert_eq!((read, tail.skipped()), (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG));
+        assert_eq!((read, tail.skipped), (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG));
     }
 
     #[test]
@@ -323,17 +308,17 @@ mod tests {
         file.write_all(b"three\n").unwrap();
         fs::rename(&path, tmp.path().join("server.log.2026-11-30-07")).unwrap();
         assert_eq!(next(&mut tail), "three\n");
-        assert_eq!((tail.is_gone(), tail.turned()), (false, 0));
+        assert_eq!((tail.is_gone, tail.rotations), (false, 0));
         assert_eq!(next(&mut tail), "");
-        assert_eq!((tail.is_gone(), tail.turned()), (true, 0));
+        assert_eq!((tail.is_gone, tail.rotations), (true, 0));
         fs::write(&path, "four\n").unwrap();
         assert_eq!(next(&mut tail), "");
         assert_eq!(next(&mut tail), "four\n");
-        assert_eq!((tail.is_gone(), tail.turned()), (false, 1));
+        assert_eq!((tail.is_gone, tail.rotations), (false, 1));
         fs::write(&path, "5\n").unwrap();
         assert_eq!(next(&mut tail), "");
         assert_eq!(next(&mut tail), "5\n");
-        assert_eq!((tail.is_gone(), tail.turned()), (false, 2));
+        assert_eq!((tail.is_gone, tail.rotations), (false, 2));
     }
 
     #[test]

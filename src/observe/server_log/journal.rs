@@ -1,10 +1,8 @@
-//! Reads entries of systemd's journal with their fields.
-
-use std::process::{Command, Stdio};
+//! Reads entries of systemd's journal with their fields, or as lines.
 
 use serde_json::Value;
 
-use crate::observe::protected_program;
+use crate::observe::protected::quiet_command;
 use crate::terms::Timestamp;
 
 /// The id of systemd's message that a unit is starting.
@@ -14,18 +12,24 @@ pub(crate) const STARTED_ID: &str = "39f53479d3a045ac8e11786248231fbf";
 
 /// Returns the last entries that `filters` select, oldest first. There are none if the journal cannot be read.
 pub(crate) fn entries(filters: &[&str]) -> Vec<Value> {
-    let Some(program) = protected_program("journalctl") else {
+    let Some(mut journalctl) = quiet_command("journalctl") else {
         return Vec::new();
     };
-    let output = Command::new(program)
-        .args(["--no-pager", "--quiet", "--output=json", "--lines=300"])
-        .args(filters)
-        .stdin(Stdio::null())
-        .stderr(Stdio::null())
-        .output();
-    let text = output.map_or_default(|output| output.stdout);
+    journalctl.args(["--no-pager", "--quiet", "--output=json", "--lines=300"]).args(filters);
+    let text = journalctl.output().map_or_default(|output| output.stdout);
     let lines = text.split(|byte| *byte == b'\n');
     lines.filter_map(|line| serde_json::from_slice(line).ok()).collect()
+}
+
+pub(super) fn journal_end(unit: &str) -> Option<Vec<u8>> {
+    journal_lines(unit, &[])
+}
+
+/// Returns the last lines of `unit`. `options` are further arguments of `journalctl`.
+pub(super) fn journal_lines(unit: &str, options: &[&str]) -> Option<Vec<u8>> {
+    let mut journalctl = quiet_command("journalctl")?;
+    journalctl.args(["--no-pager", "--quiet", "--all", "--output=short-iso", "--lines=5000"]);
+    Some(journalctl.arg(format!("--unit={unit}")).args(options).output().ok()?.stdout)
 }
 
 pub(crate) fn field<'a>(entry: &'a Value, name: &str) -> &'a str {

@@ -2,18 +2,16 @@
 
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use super::cause_kind::ErrorCauseKind;
 use super::files::{self, open_log};
+use super::journal::journal_end;
 use super::line::LineTime;
 use super::reader::ServerLogReader;
 use super::startup::{LoggedProblem, LoggedStartup, LoggedStartups, StartupEnd, StartupPhase};
-use crate::observe::{StartupAttempt, protected_program};
+use crate::observe::startup::attempts::{StartupAttempt, failed_of};
 use crate::terms::{KafkaVersion, Timestamp, limits};
 
-/// The number of lines that are read from the end of a journal.
-const JOURNAL_LINES: &str = "--lines=5000";
 /// A file's mtime shows the log's time zone if the last line is at most this many ms away from it in that zone.
 const MAX_WRITE_DELAY_MS: u64 = 120_000;
 /// The largest offset of a time zone, in ms.
@@ -88,9 +86,8 @@ impl LastRun {
     /// Folds `texts`, oldest first, into startups, and describes the newest. `written_at` is the log's mtime, which
     /// gives its time zone and stands in for missing timestamps.
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Option<Self> {
-        let mut reader = ServerLogReader::new();
+        let mut reader = ServerLogReader::written_around(written_at.map(|at| at.0));
         let mut startups = LoggedStartups::default();
-        reader.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
             reader.feed(text, |event| startups.take(event));
             reader.finish(|event| startups.take(event));
@@ -124,7 +121,7 @@ impl LastRun {
             has_served_until_full: has_served_until_full(&startups),
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
-            failed: StartupAttempt::last_of(&startups),
+            failed: failed_of(startups.all()),
             version: startups.last().and_then(|startup| startup.version.as_ref()?.parse().ok()),
             log_dirs: named.map_or_else(Vec::new, |startup| startup.dirs.iter().map(|dir| dir.path.clone()).collect()),
         })
@@ -158,22 +155,6 @@ pub(super) fn ends_of(files: &[PathBuf], limit: u64) -> io::Result<(Vec<Vec<u8>>
     }
     texts.reverse();
     Ok((texts, written_at))
-}
-
-pub(super) fn journal_end(unit: &str) -> Option<Vec<u8>> {
-    journal_lines(unit, &[])
-}
-
-/// Returns the last lines of `unit`. `options` are further arguments of `journalctl`.
-pub(super) fn journal_lines(unit: &str, options: &[&str]) -> Option<Vec<u8>> {
-    let output = Command::new(protected_program("journalctl")?)
-        .args(["--no-pager", "--quiet", "--all", "--output=short-iso"])
-        .args([JOURNAL_LINES, &format!("--unit={unit}")])
-        .args(options)
-        .stdin(Stdio::null())
-        .stderr(Stdio::null())
-        .output();
-    Some(output.ok()?.stdout)
 }
 
 /// Returns at most `limit` bytes from the end of a file, and its mtime. A compressed file is read only if all of it fits.
@@ -263,9 +244,9 @@ fn end_of_startup(startup: &LoggedStartup, is_excerpt: bool) -> (ProcessEnd, Opt
     {
         return (ProcessEnd::Error(cause), fatal_at);
     }
-    match (startup.signal(), startup.fatal_error()) {
-        (Some((at, signal)), _) if fatal_at.is_none_or(|fatal_at| at <= fatal_at) => {
-            (ProcessEnd::Signal(signal.to_owned()), Some(at))
+    match (&startup.signal, startup.fatal_error()) {
+        (Some((at, signal)), _) if fatal_at.is_none_or(|fatal_at| *at <= fatal_at) => {
+            (ProcessEnd::Signal(signal.clone()), Some(*at))
         }
         (_, Some(cause)) => (ProcessEnd::Error(cause), fatal_at),
         (_, None) => (ProcessEnd::Silent, None),

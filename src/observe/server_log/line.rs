@@ -17,20 +17,14 @@ use serde::{Deserialize, Serialize};
 /// A quarter of an hour.
 const QUARTER_MS: i64 = 15 * 60 * 1000;
 
-/// A line's level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LogLevel {
-    /// `TRACE`.
     Trace,
-    /// `DEBUG`.
     Debug,
-    /// `INFO`.
     Info,
-    /// `WARN`.
     Warn,
-    /// `ERROR`.
     Error,
-    /// `FATAL`, of releases before 4.0.
+    /// Only releases before 4.0 log this level.
     Fatal,
 }
 
@@ -89,10 +83,8 @@ impl fmt::Display for LineTime {
     }
 }
 
-/// The parts of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogLine<'a> {
-    /// The time, as text.
     pub time: &'a str,
     pub level: LogLevel,
     /// The message, without the logger's name.

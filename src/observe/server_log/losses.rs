@@ -18,7 +18,8 @@ use memchr::{memmem, memrchr};
 use serde::{Deserialize, Serialize};
 
 use super::event::StartupEvent;
-use super::last_run::{journal_end, log_end};
+use super::journal::journal_end;
+use super::last_run::log_end;
 use super::line::LineTime;
 use super::reader::{ServerLogReader, TimedEvent};
 use super::startup::is_checksum_error;
@@ -68,19 +69,18 @@ impl LoggedLoss {
             texts.clear();
             (texts, _) = log_end(path, limits::ROTATED_LOGS.bytes())?;
         }
-        Ok(written_at.map_or_else(Vec::new, |at| Self::parse(&texts, at.0)))
+        Ok(written_at.map_or_else(Vec::new, |at| Self::parse(&texts, Some(at.0))))
     }
 
     pub(crate) fn of_journal(unit: &str) -> Vec<Self> {
-        Self::parse(journal_end(unit).as_slice(), jiff::Timestamp::now().as_millisecond())
+        Self::parse(journal_end(unit).as_slice(), None)
     }
 
-    fn parse(texts: &[Vec<u8>], written_ms: i64) -> Vec<Self> {
+    fn parse(texts: &[Vec<u8>], written_ms: Option<i64>) -> Vec<Self> {
         if !contains(texts, RECOVERY_TRUNCATION) {
             return Vec::new();
         }
-        let mut reader = ServerLogReader::new();
-        reader.written_around(written_ms);
+        let mut reader = ServerLogReader::written_around(written_ms);
         let mut collector = LossCollector::default();
         let creation = memmem::Finder::new(CREATION);
         for text in texts {

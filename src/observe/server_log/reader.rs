@@ -26,7 +26,6 @@ const FETCHED_AGAIN: &str =
 /// The most events of a metadata log truncation that are held back. It logs about five.
 const MAX_HELD: usize = 32;
 
-/// An event with its time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TimedEvent {
     /// The time of the line. An exception gets the time of the line before it.
@@ -83,14 +82,13 @@ struct Events {
 }
 
 impl ServerLogReader {
-    /// Creates a reader at the start of a log.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Sets the Unix time in ms that dates a layout which has only the time of day.
-    pub(super) fn written_around(&mut self, ms: i64) {
-        self.splitter.written_around(ms);
+    /// See [`Splitter::written_around`].
+    pub(super) fn written_around(ms: Option<i64>) -> Self {
+        Self { splitter: Splitter::written_around(ms), events: Events::default() }
     }
 
     /// Consumes the next bytes and passes each event in them to the callback.
@@ -119,12 +117,11 @@ impl ServerLogReader {
     }
 
     /// Returns what the lines so far show about a running broker.
-    pub(super) fn symptoms(&mut self) -> &Symptoms {
+    pub(in crate::observe) fn symptoms(&mut self) -> &Symptoms {
         self.events.symptoms.close_line();
         &self.events.symptoms
     }
 
-    /// Returns how many lines were read.
     pub fn lines(&self) -> u64 {
         self.splitter.lines()
     }

@@ -15,7 +15,6 @@ use super::files::{self, FileTail, open_log};
 use super::line::LineTime;
 use super::reader::ServerLogReader;
 use super::startup::LoggedStartups;
-use super::symptoms::Symptoms;
 use crate::observe::container_engine::refresh_output;
 
 /// The bytes of one read of the standard input.
@@ -33,7 +32,7 @@ const MAX_ZONE_OFFSET_MS: i64 = 15 * 3_600_000;
 #[derive(Debug)]
 pub(crate) struct LogSource {
     from: LogInput,
-    reader: ServerLogReader,
+    pub(in crate::observe) reader: ServerLogReader,
     /// The rotated files, until they are read.
     older: Vec<PathBuf>,
     /// The number of lines in the rotated files.
@@ -62,10 +61,6 @@ enum LogInput {
 
 impl LogSource {
     /// Opens a log that the operator has named. Only such a log may be a pipe, which is read to its end.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the file cannot be opened.
     pub(crate) fn named(path: &Path) -> io::Result<Self> {
         if std::fs::metadata(path)?.file_type().is_fifo() {
             return Ok(Self::reader(File::open(path)?));
@@ -75,10 +70,6 @@ impl LogSource {
 
     /// Opens the log file at `path` and finds its rotated files, whose startups count too. A gzip file is read to its
     /// end like a stream.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the file cannot be opened, or is not a regular file.
     pub(crate) fn file(path: &Path) -> io::Result<Self> {
         if files::is_compressed(path) {
             return Ok(Self::reader(open_log(path)?));
@@ -123,8 +114,7 @@ impl LogSource {
             LogInput::File(tail, _) => tail.written_at().ok(),
             LogInput::Input(_) => None,
         };
-        let mut reader = ServerLogReader::new();
-        reader.written_around(written_at.unwrap_or_else(|| jiff::Timestamp::now().as_millisecond()));
+        let reader = ServerLogReader::written_around(written_at);
         Self { from, reader, older: Vec::new(), older_lines: 0, buffer: Vec::new(), reach: Reach::Begun }
     }
 
@@ -133,59 +123,18 @@ impl LogSource {
         self.reader.lines() == self.older_lines
     }
 
-    /// Returns whether the input is not a Kafka server log.
-    pub(crate) fn is_foreign(&self) -> bool {
-        self.reader.is_foreign()
-    }
-
-    /// Returns the bytes that were skipped because the log grew faster than it was read.
-    pub(crate) fn skipped(&self) -> u64 {
-        match &self.from {
-            LogInput::File(tail, _) => tail.skipped(),
-            LogInput::Input(_) => 0,
-        }
-    }
-
-    /// Returns the number of lines that were too long and only partly parsed.
-    pub(crate) fn cut_lines(&self) -> u64 {
-        self.reader.cut_lines()
-    }
-
-    /// Returns the number of times the file was rotated or truncated.
-    pub(crate) fn turned(&self) -> u64 {
-        match &self.from {
-            LogInput::File(tail, _) => tail.turned(),
-            LogInput::Input(_) => 0,
-        }
-    }
-
-    /// Returns whether the log's path no longer exists.
-    pub(crate) fn is_gone(&self) -> bool {
-        matches!(&self.from, LogInput::File(tail, _) if tail.is_gone())
-    }
-
     /// Returns the ms from the file's last write to `now_ms`; `None` for a stream.
     pub(crate) fn quiet_ms(&self, now_ms: i64) -> Option<i64> {
-        let LogInput::File(tail, _) = &self.from else {
-            return None;
-        };
-        Some(now_ms - tail.written_at().ok()?)
-    }
-
-    pub(crate) fn last_time(&self) -> Option<LineTime> {
-        self.reader.last_time()
+        Some(now_ms - self.file_tail()?.written_at().ok()?)
     }
 
     /// Returns the offset of the log's clock from UTC in ms; `None` if it is unknown.
     pub(crate) fn zone_ms(&self) -> Option<i64> {
-        let LogInput::File(tail, _) = &self.from else {
-            return None;
-        };
         let last = self.reader.last_time()?;
         if self.is_silent() {
             return None;
         }
-        Some(LineTime::zone_of(last, tail.written_at().ok()?))
+        Some(LineTime::zone_of(last, self.file_tail()?.written_at().ok()?))
     }
 
     /// Returns whether the log itself shows that it has ended. Use this if no process is known.
@@ -201,19 +150,15 @@ impl LogSource {
             return false;
         }
         let is_old = |last: LineTime| !self.reader.is_date_inferred() && (last.0 - now_ms).abs() > MAX_ZONE_OFFSET_MS;
-        self.is_foreign()
+        self.reader.is_foreign()
             || self.reader.last_time().is_some_and(is_old)
             || self.quiet_ms(now_ms).is_some_and(|quiet| quiet > ABANDONED_MS)
     }
 
-    pub(crate) fn symptoms(&mut self) -> &Symptoms {
-        self.reader.symptoms()
-    }
-
-    /// Returns the path of the log, unless it is a stream.
-    pub(crate) fn path(&self) -> Option<&Path> {
+    /// Returns the reader of the file, unless the log is a stream.
+    pub(crate) fn file_tail(&self) -> Option<&FileTail> {
         match &self.from {
-            LogInput::File(tail, _) => Some(tail.path()),
+            LogInput::File(tail, _) => Some(tail),
             LogInput::Input(_) => None,
         }
     }
@@ -230,16 +175,15 @@ impl LogSource {
     ///
     /// Fails if the file cannot be read. Fails with [`io::ErrorKind::InvalidData`] as soon as it is certain that the input
     /// is not the readable log of one broker.
-    pub(crate) fn take(&mut self, startups: &mut LoggedStartups, timeout: Duration) -> io::Result<bool> {
+    pub(crate) fn take(&mut self, startups: &mut LoggedStartups, mut timeout: Duration) -> io::Result<bool> {
         self.read_rotated(startups);
-        if let Some(path) = self.path() {
-            refresh_output(path);
+        if let Some(tail) = self.file_tail() {
+            refresh_output(&tail.path);
         }
         let mut rest = match &self.from {
             LogInput::File(tail, _) => tail.unread()?.max(1),
             LogInput::Input(_) => (MAX_CHUNKS * CHUNK_BYTES) as u64,
         };
-        let mut timeout = timeout;
         let mut took = false;
         while rest > 0 {
             let piece = self.read_chunk(startups, timeout)?;
@@ -360,11 +304,11 @@ fn watch(path: &Path) -> notify::Result<(RecommendedWatcher, Receiver<()>)> {
     // One pending notification is enough, because the caller reads all new data.
     let (sender, receiver) = sync_channel(1);
     let mut watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
-        let is_of_it = event.is_ok_and(|event| {
+        let concerns_log = event.is_ok_and(|event| {
             let mut paths = event.paths.iter();
             !event.kind.is_access() && paths.any(|path| path.file_name() == Some(&name))
         });
-        if is_of_it {
+        if concerns_log {
             let _ = sender.try_send(());
         }
     })?;

@@ -8,14 +8,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use serde::{Deserialize, Serialize};
 
-use super::event::{LOADING_FAULT, LoadedLog, RAFT_CLIENT, StartupEvent};
+use super::event::{LOADING_FAULT, RAFT_CLIENT, StartupEvent};
 use super::failure::{FailureEvidence, add_exception};
 use super::line::LineTime;
 use super::reader::TimedEvent;
+use crate::observe::script::syntax::base_name;
 use crate::terms::Offset;
 
 /// The number of startups that are kept. It is enough for any systemd start limit.
@@ -23,11 +23,11 @@ const MAX_STARTUPS: usize = 64;
 /// The number of problems kept per startup. The first ones are kept, because they are the causes.
 const MAX_PROBLEMS: usize = 10_000;
 
-/// The phase of a startup.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StartupPhase {
     /// The process is running and has not started to load partitions.
+    #[default]
     Starting,
     /// Kafka is recovering or loading partitions.
     Loading,
@@ -39,21 +39,15 @@ pub enum StartupPhase {
     Ended,
 }
 
-/// The outcome of a startup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StartupEnd {
+    /// The broker serves clients.
     Up,
-    /// The process exited by itself.
-    Died {
-        /// The error and its exception, from the server log.
-        cause: String,
-    },
-    /// A signal caused an orderly shutdown. During recovery this loses all progress.
-    Stopped {
-        /// The signal, such as `SIGTERM`.
-        signal: String,
-    },
+    /// The process exited by itself. `cause` is the error with its exception, from the server log.
+    Died { cause: String },
+    /// A signal, such as `SIGTERM`, caused an orderly shutdown. During recovery this loses all progress.
+    Stopped { signal: String },
     /// The log ends abruptly: the process was killed, or the host lost power.
     Killed,
 }
@@ -129,7 +123,7 @@ impl Lanes {
 }
 
 /// One startup, as the server log shows it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LoggedStartup {
     /// The time of its first line; `None` if the log starts in the middle of it.
     pub began: Option<LineTime>,
@@ -145,7 +139,7 @@ pub struct LoggedStartup {
     lanes: BTreeMap<String, Lanes>,
     failure: FailureEvidence,
     /// The first signal that the process logged, also after it was up.
-    signal: Option<(LineTime, String)>,
+    pub(crate) signal: Option<(LineTime, String)>,
     /// The partitions that were loaded by then, and the total. Kafka goes on loading while it shuts down.
     pub(crate) logs_at_signal: Option<(u64, u64)>,
     /// Whether the last event was kept as a problem, so that an exception now belongs to it.
@@ -167,29 +161,6 @@ pub struct LoggedStartup {
 }
 
 impl LoggedStartup {
-    fn new(began: Option<LineTime>) -> Self {
-        Self {
-            began,
-            last: began,
-            phase: StartupPhase::Starting,
-            dirs: Vec::new(),
-            working: BTreeMap::new(),
-            finished: Vec::new(),
-            lanes: BTreeMap::new(),
-            failure: FailureEvidence::default(),
-            signal: None,
-            logs_at_signal: None,
-            accepts_exception: false,
-            segments_done: 0,
-            incarnation: None,
-            refused: 0,
-            troubles: Vec::new(),
-            loaded_in_ms: None,
-            version: None,
-            end: None,
-        }
-    }
-
     /// Returns the number of finished partitions and the total, over all log dirs.
     pub fn logs(&self) -> (u64, u64) {
         self.dirs.iter().fold((0, 0), |(done, all), dir| (done + dir.done, all + dir.logs))
@@ -240,20 +211,22 @@ impl LoggedStartup {
                     self.segments_done += 1;
                 }
             }
-            StartupEvent::LogLoaded { log, dir, done, total } => self.finish_log(&log, &dir, done, total),
+            StartupEvent::LogLoaded { log, dir, done, total } => {
+                // Kafka has already renamed the dir of a stray partition.
+                self.free(&dir, base_name(&log.path), &log.partition.to_string(), Some(log.took_ms));
+                self.dir(&dir, |dir| dir.update_counts(done, total));
+            }
             StartupEvent::LogDone { dir, name, done, total } => {
                 self.free(&dir, &name, &name, None);
                 self.dir(&dir, |dir| dir.update_counts(done, total));
             }
             StartupEvent::LogFailed { path, dir, done, total } => {
-                let name = path.rsplit('/').next().unwrap_or(&path).to_owned();
-                self.free(&dir, &name, &name, None);
+                self.free(&dir, base_name(&path), base_name(&path), None);
                 self.dir(&dir, |dir| {
                     dir.update_counts(done, total);
                     dir.failed += 1;
                 });
-                let event = StartupEvent::LogFailed { path, dir, done, total };
-                self.add_problem(time, event);
+                self.add_problem(time, StartupEvent::LogFailed { path, dir, done, total });
             }
             StartupEvent::LogsLoaded { took_ms, .. } => {
                 self.loaded_in_ms = Some(took_ms);
@@ -272,9 +245,7 @@ impl LoggedStartup {
             StartupEvent::Started => self.close(StartupEnd::Up),
             StartupEvent::Signal(signal) => self.stop(time, signal),
             StartupEvent::Fatal(text) => self.die(time, text),
-            StartupEvent::Error(text) if text.starts_with(LOADING_FAULT) => {
-                self.loading_fault(time, text);
-            }
+            StartupEvent::Error(text) if text.starts_with(LOADING_FAULT) => self.loading_fault(time, text),
             StartupEvent::Error(text) if text.starts_with(RAFT_CLIENT) => self.retried(time, text),
             // Kafka logs the same for each replica that a reassignment adds.
             StartupEvent::RecreatedEmpty { .. } if !self.dirs.iter().any(|dir| dir.offline || dir.failed > 0) => {}
@@ -372,13 +343,6 @@ impl LoggedStartup {
         });
     }
 
-    fn finish_log(&mut self, log: &LoadedLog, dir: &str, done: u64, total: u64) {
-        let name = log.path.rsplit('/').next().unwrap_or(&log.path);
-        // Kafka has already renamed the dir of a stray partition.
-        self.free(dir, name, &log.partition.to_string(), Some(log.took_ms));
-        self.dir(dir, |dir| dir.update_counts(done, total));
-    }
-
     /// Returns why the startup hangs; `None` if the log shows no hang.
     pub(crate) fn hang(&self) -> Option<String> {
         let is_waiting = self.phase == StartupPhase::Starting;
@@ -434,14 +398,9 @@ impl LoggedStartup {
         }
     }
 
-    /// Returns the signal that began the shutdown, and its time.
-    pub(crate) fn signal(&self) -> Option<(LineTime, &str)> {
-        self.signal.as_ref().map(|(at, name)| (*at, name.as_str()))
-    }
-
     /// Returns the time of the fatal error or the signal, whichever came first, or else of the last event.
     pub(crate) fn ended_at(&self) -> Option<LineTime> {
-        let ends = self.fatal_at().into_iter().chain(self.signal().map(|(at, _)| at));
+        let ends = self.fatal_at().into_iter().chain(self.signal.as_ref().map(|(at, _)| *at));
         ends.min().or(self.last).filter(|at| *at != LineTime::UNKNOWN)
     }
 
@@ -514,7 +473,6 @@ pub struct LoggedStartups {
 }
 
 impl LoggedStartups {
-    /// Applies the next event.
     pub fn take(&mut self, timed: TimedEvent) {
         let is_start = timed.event == StartupEvent::ProcessStarted;
         if is_start || self.last().is_some_and(|startup| startup.is_over_before(&timed)) {
@@ -524,20 +482,20 @@ impl LoggedStartups {
             if self.startups.len() == MAX_STARTUPS {
                 self.startups.remove(0);
             }
-            self.startups.push(LoggedStartup::new(is_start.then_some(timed.time)));
+            let began = is_start.then_some(timed.time);
+            self.startups.push(LoggedStartup { began, last: began, ..LoggedStartup::default() });
         }
         if is_start {
             return;
         }
         if self.startups.is_empty() {
-            self.startups.push(LoggedStartup::new(None));
+            self.startups.push(LoggedStartup::default());
         }
         if let Some(startup) = self.startups.last_mut() {
             startup.take(timed);
         }
     }
 
-    /// Returns the newest startup.
     pub fn last(&self) -> Option<&LoggedStartup> {
         self.startups.last()
     }
@@ -591,7 +549,7 @@ pub(super) fn is_checksum_error(exception: &str) -> bool {
 }
 
 /// Returns the harmless ones among the paths of stray dirs.
-type Selector = dyn Fn(Vec<String>) -> BTreeSet<String> + Send + Sync + UnwindSafe + RefUnwindSafe;
+type Selector = dyn Fn(Vec<String>) -> BTreeSet<String> + Send + Sync;
 
 /// Asks its selector once about each stray of the newest startup.
 pub(crate) struct StrayFilter {

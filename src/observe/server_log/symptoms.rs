@@ -10,7 +10,8 @@ use std::path::Path;
 use super::cause_kind::ErrorCauseKind;
 use super::event::{RAFT_CLIENT, StartupEvent, capped};
 use super::exception::{cause, nested_cause};
-use super::last_run::{journal_end, log_end, zone_ms};
+use super::journal::journal_end;
+use super::last_run::{log_end, zone_ms};
 use super::layout::{FIRST_MESSAGE, RedactedLine, Splitter, pattern};
 use super::line::{LineTime, LogLevel, LogLine};
 use super::startup::LoggedStartups;
@@ -136,9 +137,8 @@ impl Symptoms {
     }
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Self {
-        let mut splitter = Splitter::default();
+        let mut splitter = Splitter::written_around(written_at.map(|at| at.0));
         let mut found = Self { is_known_up: true, ..Self::default() };
-        splitter.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
             splitter.feed(text, &mut |entry| found.take(entry));
             splitter.finish(&mut |entry| found.take(entry));
@@ -210,9 +210,7 @@ impl Symptoms {
             self.failed_partition(message);
         }
         if level >= LogLevel::Warn {
-            let message = capped(message).to_owned();
-            let exception = String::new();
-            self.open = Some(OpenLine { level, message, exception });
+            self.open = Some(OpenLine { level, message: capped(message).to_owned(), exception: String::new() });
         }
     }
 
@@ -422,29 +420,25 @@ pub(crate) fn dir_failures(startups: &LoggedStartups) -> Vec<DirFailure> {
     let mut failures: Vec<DirFailure> = Vec::new();
     for (number, problem) in startup.troubles.iter().enumerate() {
         let dir = match &problem.event {
-            StartupEvent::DirOffline { dir } => dir.clone(),
-            StartupEvent::Fatal(text) => match metadata_dir_of(text) {
-                Some(dir) => dir.to_owned(),
-                None => continue,
-            },
+            StartupEvent::DirOffline { dir } => dir.as_str(),
+            StartupEvent::Fatal(text) if let Some(dir) = metadata_dir_of(text) => dir,
             _ => continue,
         };
         if failures.iter().any(|failure| failure.dir == dir) {
             continue;
         }
-        let before = startup.troubles.iter().take(number);
-        let cause = before.clone().find_map(|before| {
+        let cause = startup.troubles.iter().take(number).find_map(|before| {
             let text = match &before.event {
                 StartupEvent::Error(text) => text.clone(),
                 StartupEvent::LogFailed { path, .. } => format!("could not load {path}"),
                 _ => return None,
             };
-            text.contains(&dir).then(|| match &before.cause {
+            text.contains(dir).then(|| match &before.cause {
                 Some(cause) => format!("{text}: {cause}"),
                 None => text,
             })
         });
-        failures.push(DirFailure { dir, at: problem.time, cause });
+        failures.push(DirFailure { dir: dir.to_owned(), at: problem.time, cause });
     }
     failures
 }

@@ -36,17 +36,10 @@ pub struct StartupHistory {
     pub supervision: Supervision,
 }
 
-/// Returns the startups that failed before `present` since the broker was last up, oldest first.
-pub(super) fn failed_before(startups: &LoggedStartups, present: &LoggedStartup) -> Vec<StartupAttempt> {
-    let before = startups.all().iter().take_while(|startup| !std::ptr::eq(*startup, present));
-    failed_of(before)
-}
-
 impl StartupHistory {
     /// Adds the limits of a stopped broker's `unit` to its failed startups.
     pub(crate) fn of_stopped(failed: Vec<StartupAttempt>, unit: Option<&str>) -> Self {
-        let supervision = supervision_by(Path::new("/"), unit);
-        Self { failed, supervision }
+        Self { failed, supervision: supervision_by(Path::new("/"), unit) }
     }
 
     /// Reads the history of a `unit` whose broker is down. `root` is `/`, except in tests.
@@ -60,7 +53,7 @@ impl StartupHistory {
             ));
             LoggedStartups::default()
         });
-        Self { failed: failed_of(startups.all().iter()), supervision }
+        Self { failed: failed_of(startups.all()), supervision }
     }
 }
 
@@ -76,18 +69,16 @@ fn startups_of_unit(root: &Path, unit: &str) -> Option<LoggedStartups> {
 
 /// Returns the failures since the last successful startup. All of `over` have ended, so a startup that logged neither
 /// an end nor a final error was killed.
-fn failed_of<'a>(over: impl Iterator<Item = &'a LoggedStartup>) -> Vec<StartupAttempt> {
+pub(in crate::observe) fn failed_of(over: &[LoggedStartup]) -> Vec<StartupAttempt> {
     let mut failed: Vec<StartupAttempt> = Vec::new();
     for startup in over {
+        let ended = startup.signal.as_ref().map(|(at, _)| *at).or(startup.last);
         match startup.end_if_gone() {
             // A successful startup ends the series of failures.
             StartupEnd::Up => failed.clear(),
             end => failed.push(StartupAttempt {
                 began: startup.began,
-                lasted_ms: startup
-                    .began
-                    .zip(startup.signal().map(|(at, _)| at).or(startup.last))
-                    .map(|(began, last)| last.0 - began.0),
+                lasted_ms: startup.began.zip(ended).map(|(began, ended)| ended.0 - began.0),
                 logs: startup.logs_at_signal.unwrap_or_else(|| startup.logs()),
                 end,
                 was_recovery: startup.dirs.iter().any(|dir| dir.unclean == Some(true)),
@@ -99,11 +90,6 @@ fn failed_of<'a>(over: impl Iterator<Item = &'a LoggedStartup>) -> Vec<StartupAt
 }
 
 impl StartupAttempt {
-    /// Returns the failed startups at the end of a stopped broker's log, oldest first.
-    pub(crate) fn last_of(startups: &LoggedStartups) -> Vec<Self> {
-        failed_of(startups.all().iter())
-    }
-
     /// Returns whether a signal or a kill ended the startup.
     pub(crate) fn was_killed(&self) -> bool {
         matches!(self.end, StartupEnd::Killed | StartupEnd::Stopped { .. })

@@ -3,8 +3,8 @@
 //! recover).
 
 use super::meter::StartupMeter;
-use super::report::{DirReport, ProgressSource};
-use crate::observe::metrics::{MetricsPoll, StartupMetrics};
+use super::report::{DirReport, ProgressSource, SourceReport};
+use crate::observe::metrics::{MetricsAgent, MetricsPoll, StartupMetrics};
 use crate::observe::server_log::{LoggedStartup, RecoveringPartition};
 use crate::terms::Timestamp;
 
@@ -16,45 +16,29 @@ pub(super) fn dir_reports(
     gauges: &Gauges,
     source: ProgressSource,
 ) -> Vec<DirReport> {
-    let of = |path: &str| meter.and_then(|meter| meter.dir(path));
-    let mut dirs: Vec<DirReport> = startup
-        .dirs
-        .iter()
-        .map(|dir| {
-            // Before 3.5 Kafka logs a dir's count only with its first loaded partition.
-            let mut listed = meter.into_iter().flat_map(StartupMeter::seen);
-            let listed = listed.find(|(path, _)| dir.logs == 0 && *path == dir.path);
-            let logs = listed.map_or(dir.logs, |(_, logs)| logs);
-            // A piped log may lag behind the metrics. Both counts only increase.
-            let gauge = gauges.logs_done(&dir.path, logs);
-            let gauge = gauge.filter(|done| startup.end.is_none() && *done > dir.done);
-            DirReport {
-                path: dir.path.clone(),
-                unclean: dir.unclean,
-                offline: dir.offline,
-                logs_done: gauge.unwrap_or(dir.done),
-                logs_total: Some(logs),
-                logs_by: Some(match gauge {
-                    Some(_) => ProgressSource::Metrics,
-                    None => source,
-                }),
-                failed: dir.failed,
-                progress: of(&dir.path),
-            }
-        })
-        .collect();
-    for (path, logs) in meter.into_iter().flat_map(StartupMeter::seen) {
+    let listed = || meter.into_iter().flat_map(StartupMeter::seen);
+    let progress_of = |path: &str| meter.and_then(|meter| meter.dir(path));
+    let mut dirs = Vec::new();
+    for dir in &startup.dirs {
+        // Before 3.5 Kafka logs a dir's count only with its first loaded partition.
+        let logs = listed().find(|(path, _)| dir.logs == 0 && *path == dir.path).map_or(dir.logs, |(_, logs)| logs);
+        // A piped log may lag behind the metrics. Both counts only increase.
+        let gauge = gauges.logs_done(&dir.path, logs).filter(|done| startup.end.is_none() && *done > dir.done);
+        dirs.push(DirReport {
+            path: dir.path.clone(),
+            unclean: dir.unclean,
+            offline: dir.offline,
+            logs_done: gauge.unwrap_or(dir.done),
+            logs_total: Some(logs),
+            logs_by: Some(if gauge.is_some() { ProgressSource::Metrics } else { source }),
+            failed: dir.failed,
+            progress: progress_of(&dir.path),
+        });
+    }
+    for (path, logs) in listed() {
         if !dirs.iter().any(|dir| dir.path == path) {
-            dirs.push(DirReport {
-                path: path.to_owned(),
-                unclean: None,
-                offline: false,
-                logs_done: 0,
-                logs_total: Some(logs),
-                logs_by: None,
-                failed: 0,
-                progress: of(path),
-            });
+            let progress = progress_of(path);
+            dirs.push(DirReport { path: path.to_owned(), logs_total: Some(logs), progress, ..DirReport::default() });
         }
     }
     dirs
@@ -63,32 +47,37 @@ pub(super) fn dir_reports(
 /// The latest metrics response.
 #[derive(Debug, Default)]
 pub(super) struct Gauges {
-    /// The sequence number of the response.
-    number: u64,
-    pub(super) at: Option<Timestamp>,
-    pub(super) latest: StartupMetrics,
-    pub(super) trouble: Option<String>,
+    /// It is `None` if the broker has no agent.
+    poll: Option<MetricsPoll>,
+    at: Option<Timestamp>,
+    latest: StartupMetrics,
+    trouble: Option<String>,
 }
 
 impl Gauges {
+    pub(super) fn start(agents: Vec<MetricsAgent>) -> Self {
+        Self { poll: MetricsPoll::start(agents), ..Self::default() }
+    }
+
     /// Stores the newest response, if there is one since the last poll. It may be a few seconds old.
-    pub(super) fn take(&mut self, metrics: Option<&MetricsPoll>, now: Timestamp) {
-        let answer = metrics.and_then(MetricsPoll::answer);
-        let Some(answer) = answer.filter(|answer| answer.number != self.number) else {
-            return;
-        };
-        self.number = answer.number;
-        match answer.said {
-            Ok(latest) => {
-                (self.latest, self.at) = (latest, Some(now));
+    pub(super) fn update(&mut self, now: Timestamp) {
+        match self.poll.as_ref().and_then(MetricsPoll::new_answer) {
+            Some(Ok(latest)) => {
+                self.latest = latest;
+                self.at = Some(now);
                 self.trouble = None;
             }
-            Err(why) => self.trouble = Some(why),
+            Some(Err(why)) => self.trouble = Some(why),
+            None => {}
         }
     }
 
+    pub(super) fn report(&self) -> Option<SourceReport> {
+        self.poll.is_some().then(|| SourceReport::new(ProgressSource::Metrics, self.at, self.trouble.clone()))
+    }
+
     /// Returns how many of the `logs` partitions of a log dir are loaded.
-    pub(super) fn logs_done(&self, dir: &str, logs: u64) -> Option<u64> {
+    fn logs_done(&self, dir: &str, logs: u64) -> Option<u64> {
         let mut left = self.latest.logs_left.iter();
         let (_, left) = left.find(|(of, _)| of == dir)?;
         logs.checked_sub(*left)

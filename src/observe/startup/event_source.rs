@@ -16,21 +16,8 @@ use super::report::{ProgressSource, SourceReport};
 /// The silence in ms after which a server log without a known process is reported as quiet.
 const QUIET_MS: i64 = 10_000;
 
-/// Whether a server log without a known process can still grow, as of the last poll.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum LogGrowth {
-    /// The log may grow.
-    Possible,
-    /// The log itself shows that it has ended.
-    Ended,
-    /// The caller found that the broker is gone.
-    BrokerGone,
-}
-
-/// The source of the events of a startup.
 #[derive(Debug)]
 pub(crate) enum EventSource {
-    /// The broker's server log.
     Log(Box<LogSource>),
     /// Inference from threads, files and sockets.
     Signs(Box<InferredStartup>),
@@ -64,20 +51,16 @@ impl EventSource {
         }
     }
 
-    /// Returns whether the current log file has given no line yet.
-    pub(super) fn is_silent(&self) -> bool {
+    pub(super) fn log(&self) -> Option<&LogSource> {
         match self {
-            Self::Log(log) => log.is_silent(),
-            Self::Signs(_) => false,
+            Self::Log(log) => Some(log),
+            Self::Signs(_) => None,
         }
     }
 
     /// Returns the offset of the source's clock from UTC in ms; `None` if it is unknown.
     pub(super) fn zone_ms(&self) -> Option<i64> {
-        match self {
-            Self::Log(log) => log.zone_ms(),
-            Self::Signs(_) => Some(0),
-        }
+        self.log().map_or(Some(0), LogSource::zone_ms)
     }
 
     /// Converts a time in the server log to UTC. A stream has no mtime to show its time zone, so its last line is
@@ -86,7 +69,7 @@ impl EventSource {
         const FRESH_MS: u64 = 150_000;
         let zone = match self {
             Self::Log(log) if !log.is_file() => {
-                let last = log.last_time()?;
+                let last = log.reader.last_time()?;
                 let zone = LineTime::zone_of(last, log_at.0);
                 ((last.0 - zone).abs_diff(log_at.0) <= FRESH_MS).then_some(zone)?
             }
@@ -95,33 +78,11 @@ impl EventSource {
         Some(Timestamp(time.0 - zone))
     }
 
-    /// Returns whether the log can still grow if no process is known; see [`LogSource::is_over`]. `before` is the
-    /// previous result.
-    pub(super) fn growth(&self, before: LogGrowth, now: Timestamp) -> LogGrowth {
-        match self {
-            Self::Log(log) if before != LogGrowth::BrokerGone && log.is_over(now.0) => LogGrowth::Ended,
-            _ if before == LogGrowth::BrokerGone => LogGrowth::BrokerGone,
-            _ => LogGrowth::Possible,
-        }
-    }
-
-    pub(super) fn is_file(&self) -> bool {
-        matches!(self, Self::Log(log) if log.is_file())
-    }
-
-    /// Returns whether the input is not a Kafka server log.
-    pub(super) fn is_foreign(&self) -> bool {
-        match self {
-            Self::Log(log) => log.is_foreign(),
-            Self::Signs(_) => false,
-        }
-    }
-
     /// Returns the reason why the server log is unavailable, as a clause.
     pub(super) fn no_log(&self) -> Option<&str> {
         match self {
             Self::Log(_) => None,
-            Self::Signs(signs) => Some(signs.no_log()),
+            Self::Signs(signs) => Some(&signs.no_log),
         }
     }
 
@@ -136,19 +97,14 @@ impl EventSource {
     /// log's last new data. `is_unseen` means that no process is known for the log.
     pub(super) fn reports(&self, log_at: Option<Timestamp>, is_unseen: bool, now: Timestamp) -> Vec<SourceReport> {
         match self {
-            Self::Log(log) => vec![SourceReport {
-                source: ProgressSource::Log,
-                at: log_at,
-                trouble: trouble(log, is_unseen, now),
-                turned: log.turned(),
-            }],
-            Self::Signs(signs) => {
-                let of = |source, at, trouble| SourceReport { source, at, trouble, turned: 0 };
-                vec![
-                    of(ProgressSource::Log, None, Some(signs.no_log().to_owned())),
-                    of(ProgressSource::Files, signs.at(), None),
-                ]
+            Self::Log(log) => {
+                let report = SourceReport::new(ProgressSource::Log, log_at, trouble(log, is_unseen, now));
+                vec![SourceReport { turned: log.file_tail().map_or(0, |tail| tail.rotations), ..report }]
             }
+            Self::Signs(signs) => vec![
+                SourceReport::new(ProgressSource::Log, None, Some(signs.no_log.clone())),
+                SourceReport::new(ProgressSource::Files, signs.at, None),
+            ],
         }
     }
 }
@@ -156,16 +112,16 @@ impl EventSource {
 /// Describes the problems in reading a server log, as clauses.
 fn trouble(log: &LogSource, is_unseen: bool, now: Timestamp) -> Option<String> {
     let mut clauses = Vec::new();
-    let skipped = log.skipped();
+    let skipped = log.file_tail().map_or(0, |tail| tail.skipped);
     if skipped > 0 {
         clauses.push(format!("{} of the log skipped", size_text(skipped)));
     }
-    match log.cut_lines() {
+    match log.reader.cut_lines() {
         0 => {}
         1 => clauses.push("1 line was too long or malformed, and was only partly read".to_owned()),
         lines => clauses.push(format!("{lines} lines were too long or malformed, and were only partly read")),
     }
-    if log.is_gone() {
+    if log.file_tail().is_some_and(|tail| tail.is_gone) {
         clauses.push("the log file was removed and has not been recreated".to_owned());
     }
     if is_unseen && log.quiet_ms(now.0).is_some_and(|quiet| quiet >= QUIET_MS) {

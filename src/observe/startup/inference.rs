@@ -33,37 +33,25 @@ const PREALLOCATED_INDEX_BYTES: u64 = 10 << 20;
 /// A dir that changed this recently may change again without a new mtime.
 const SETTLED_MS: i64 = 2000;
 
-/// The inputs for inferring a startup's progress without its server log.
-#[derive(Debug)]
-pub(crate) struct InferenceSources {
-    /// The broker's process.
-    pub life: ProcessIdentity,
-    /// The log dirs, in the order of the broker's settings.
-    pub dirs: Vec<LoadedDir>,
-    /// The ports on which the broker will listen for clients.
-    pub ports: Vec<u16>,
-    /// The reason why the server log is unavailable, as a clause.
-    pub no_log: String,
-}
-
 /// Infers the progress of one startup from its threads, files and sockets.
 #[derive(Debug)]
 pub(crate) struct InferredStartup {
     process: ProcessIdentity,
     began_ms: i64,
-    logs: InferredPartitions,
+    partitions: InferredPartitions,
     open: OpenFileTracker,
     ports: Vec<u16>,
     /// The sockets that were listening on those ports before the broker could.
     others: Vec<u64>,
-    no_log: String,
+    /// The reason why the server log is unavailable, as a clause.
+    pub(super) no_log: String,
     phase: InferredPhase,
     /// The number of polls since the files were last checked.
     polls: usize,
     /// Whether segments were open at the last poll although no recovery thread was seen.
     was_opened: bool,
     /// The time of the last inferred event.
-    at: Option<Timestamp>,
+    pub(super) at: Option<Timestamp>,
     /// The time at which loading was first seen.
     loading_since: Timestamp,
 }
@@ -78,13 +66,13 @@ enum InferredPhase {
 }
 
 impl InferredStartup {
-    pub(crate) fn new(sources: InferenceSources) -> Self {
-        let InferenceSources { life, dirs, ports, no_log } = sources;
-        let began_ms = life.began_ms(Path::new("/proc")).unwrap_or(0);
+    /// `dirs` are in the order of the broker's settings. The broker will listen for clients on `ports`.
+    pub(crate) fn new(process: ProcessIdentity, dirs: Vec<LoadedDir>, ports: Vec<u16>, no_log: String) -> Self {
+        let began_ms = process.began_ms(Path::new("/proc")).unwrap_or(0);
         Self {
-            process: life,
+            process,
             began_ms,
-            logs: InferredPartitions::new(dirs, began_ms / 1000),
+            partitions: InferredPartitions::new(dirs, began_ms / 1000),
             open: OpenFileTracker::default(),
             ports,
             others: Vec::new(),
@@ -95,14 +83,6 @@ impl InferredStartup {
             at: None,
             loading_since: Timestamp(began_ms),
         }
-    }
-
-    pub(super) fn no_log(&self) -> &str {
-        &self.no_log
-    }
-
-    pub(super) fn at(&self) -> Option<Timestamp> {
-        self.at
     }
 
     /// Polls the running process. `threads` is the number of live recovery threads.
@@ -118,7 +98,8 @@ impl InferredStartup {
             InferredPhase::Loading if threads == 0 => self.end_load(now, &mut events),
             InferredPhase::Loading => self.poll_partitions(threads, now, &mut events),
             InferredPhase::Loaded => {
-                if self.listens() {
+                let sees_sockets = self.opened().is_some();
+                if self.is_open(sees_sockets) {
                     self.phase = InferredPhase::Up;
                     events.push(StartupEvent::Started);
                 }
@@ -139,41 +120,40 @@ impl InferredStartup {
         if threads > 0 {
             self.phase = InferredPhase::Loading;
             self.loading_since = now;
-            self.logs.begin(events);
+            self.partitions.begin(events);
             self.polls = POLLS_PER_CHECK;
             return self.poll_partitions(threads, now, events);
         }
         let opened = self.opened();
         let sees_sockets = opened.is_some();
-        let opened = opened.is_some_and(|opened| self.logs.has_one_of(&opened));
+        let opened = opened.is_some_and(|opened| self.partitions.has_one_of(&opened));
         if opened && !self.was_opened {
             // A thread may have started since the threads were counted. Check once more, and report the open segments
             // again then.
             self.was_opened = true;
             self.open = OpenFileTracker::default();
         } else if opened || self.is_open(sees_sockets) {
-            self.logs.begin(events);
+            self.partitions.begin(events);
             self.end_load(now, events);
         } else {
-            let pid = self.process.pid;
-            self.others = listening(Path::new("/proc"), pid, &self.ports);
+            self.others = listening(Path::new("/proc"), self.process.pid, &self.ports);
         }
     }
 
     fn poll_partitions(&mut self, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
         self.polls += 1;
-        if self.polls <= POLLS_PER_CHECK + self.logs.left() / PARTITIONS_PER_POLL {
+        if self.polls <= POLLS_PER_CHECK + self.partitions.left() / PARTITIONS_PER_POLL {
             return;
         }
         self.polls = 0;
         let opened = self.opened();
-        self.logs.poll(opened.as_deref(), threads, now, events);
+        self.partitions.poll(opened.as_deref(), threads, now, events);
     }
 
     fn end_load(&mut self, now: Timestamp, events: &mut Vec<StartupEvent>) {
         self.phase = InferredPhase::Loaded;
-        let took = now.0.saturating_sub(self.loading_since.0);
-        events.push(StartupEvent::LogsLoaded { logs: self.logs.all() as u64, took_ms: took.max(0).unsigned_abs() });
+        let took_ms = now.0.saturating_sub(self.loading_since.0).max(0).unsigned_abs();
+        events.push(StartupEvent::LogsLoaded { logs: self.partitions.logs.len() as u64, took_ms });
     }
 
     /// Returns the segments opened since the last poll; `None` if the descriptors are not readable.
@@ -181,21 +161,14 @@ impl InferredStartup {
         self.open.poll(Path::new("/proc"), self.process.pid).ok()
     }
 
-    /// Returns whether a client port is open now.
-    fn listens(&mut self) -> bool {
-        let sees_sockets = self.opened().is_some();
-        self.is_open(sees_sockets)
-    }
-
     /// Returns whether a client port is open, by the descriptors of the last poll. Opening it is the last step of a
     /// startup.
     fn is_open(&self, sees_sockets: bool) -> bool {
         let sockets = listening(Path::new("/proc"), self.process.pid, &self.ports);
-        sockets.iter().any(
-            |inode| {
-                if sees_sockets { self.open.has_socket(*inode) } else { !self.others.contains(inode) }
-            },
-        )
+        if sees_sockets {
+            return sockets.iter().any(|inode| self.open.has_socket(*inode));
+        }
+        sockets.iter().any(|inode| !self.others.contains(inode))
     }
 }
 
@@ -207,7 +180,6 @@ pub(crate) struct LoadedDir {
     /// The path by which krescue can open it.
     pub here: PathBuf,
     pub is_clean: bool,
-    /// Its partitions.
     pub logs: Vec<LogBytes>,
 }
 
@@ -231,14 +203,19 @@ struct InferredPartition {
     changed: Option<(i64, i64)>,
 }
 
+#[derive(Debug)]
+struct InferredDir {
+    /// Its `logs` are empty.
+    loaded: LoadedDir,
+    /// The number of its finished partitions, and of all.
+    done: u64,
+    total: u64,
+}
+
 /// The inferred state of all partitions in a startup.
 #[derive(Debug)]
 struct InferredPartitions {
-    dirs: Vec<LoadedDir>,
-    /// The number of finished partitions, by log dir.
-    done: Vec<u64>,
-    /// The number of partitions, by log dir.
-    totals: Vec<u64>,
+    dirs: Vec<InferredDir>,
     logs: Vec<InferredPartition>,
     by_name: HashMap<String, Vec<usize>>,
     /// The start time of the process in Unix seconds. Older files are from an earlier run.
@@ -247,16 +224,17 @@ struct InferredPartitions {
 }
 
 impl InferredPartitions {
-    fn new(mut dirs: Vec<LoadedDir>, began_s: i64) -> Self {
-        let totals = dirs.iter().map(|dir| dir.logs.len() as u64).collect();
+    fn new(loaded_dirs: Vec<LoadedDir>, began_s: i64) -> Self {
+        let mut dirs = Vec::new();
         let mut logs = Vec::new();
         let mut by_name: HashMap<String, Vec<usize>> = HashMap::new();
-        for (at, dir) in dirs.iter_mut().enumerate() {
-            for log in std::mem::take(&mut dir.logs) {
+        for mut loaded in loaded_dirs {
+            let total = loaded.logs.len() as u64;
+            for log in std::mem::take(&mut loaded.logs) {
                 by_name.entry(log.name.clone()).or_default().push(logs.len());
                 logs.push(InferredPartition {
-                    dir: at,
-                    here: dir.here.join(&log.name),
+                    dir: dirs.len(),
+                    here: loaded.here.join(&log.name),
                     log,
                     state: InferredState::Waiting,
                     opened: false,
@@ -264,35 +242,27 @@ impl InferredPartitions {
                     changed: None,
                 });
             }
+            dirs.push(InferredDir { loaded, done: 0, total });
         }
-        Self { done: vec![0; dirs.len()], dirs, totals, logs, by_name, began_s, begun: 0 }
-    }
-
-    fn all(&self) -> usize {
-        self.logs.len()
+        Self { dirs, logs, by_name, began_s, begun: 0 }
     }
 
     fn left(&self) -> usize {
-        let done = self.done.iter().sum::<u64>();
-        self.logs.len().saturating_sub(usize::try_from(done).unwrap_or(usize::MAX))
+        let left: u64 = self.dirs.iter().map(|dir| dir.total - dir.done).sum();
+        usize::try_from(left).unwrap_or(usize::MAX)
     }
 
     /// Emits the events that announce the log dirs.
     fn begin(&self, events: &mut Vec<StartupEvent>) {
         events.push(StartupEvent::LoadingLogs);
-        for (at, dir) in self.dirs.iter().enumerate() {
-            let logs = self.logs_of(at);
-            let dir_path = dir.path.clone();
-            events.push(match (logs, dir.is_clean) {
-                (0, _) => StartupEvent::DirEmpty { dir: dir_path },
-                (logs, true) => StartupEvent::DirClean { dir: dir_path, logs },
-                (logs, false) => StartupEvent::DirUnclean { dir: dir_path, logs },
+        for InferredDir { loaded, total, .. } in &self.dirs {
+            let dir = loaded.path.clone();
+            events.push(match *total {
+                0 => StartupEvent::DirEmpty { dir },
+                logs if loaded.is_clean => StartupEvent::DirClean { dir, logs },
+                logs => StartupEvent::DirUnclean { dir, logs },
             });
         }
-    }
-
-    fn logs_of(&self, dir: usize) -> u64 {
-        self.totals.get(dir).copied().unwrap_or(0)
     }
 
     /// Returns whether one of the `opened` segments belongs to a known partition.
@@ -307,7 +277,7 @@ impl InferredPartitions {
         let log_dir = dir.parent()?;
         let is_its = |at: &&usize| {
             let dir = self.logs.get(**at).and_then(|log| self.dirs.get(log.dir));
-            dir.is_some_and(|dir| Path::new(&dir.path) == log_dir || dir.here == log_dir)
+            dir.is_some_and(|dir| Path::new(&dir.loaded.path) == log_dir || dir.loaded.here == log_dir)
         };
         let only = (found.len() == 1).then(|| found.first()).flatten();
         found.iter().find(is_its).or(only).copied()
@@ -323,74 +293,55 @@ impl InferredPartitions {
         }
         let mut begun = Vec::new();
         for at in 0..self.logs.len() {
-            let (began_s, Some(log)) = (self.began_s, self.logs.get_mut(at)) else {
+            let Some(log) = self.logs.get_mut(at).filter(|log| log.state != InferredState::Done) else {
                 continue;
             };
-            if log.state == InferredState::Done {
-                continue;
-            }
             let before = log.segments_done;
-            log.poll(began_s, now);
-            let in_work = matches!(log.state, InferredState::InProgress(_));
-            if in_work {
+            log.poll(self.began_s, now);
+            if log.state != InferredState::Waiting {
                 log.emit_segments(before, events);
-            }
-            let is_read = log.segments_done == log.log.segments.len();
-            let has_begun = in_work || log.opened || log.segments_done > 0 || (opened.is_none() && log.is_scanned());
-            match (in_work, has_begun, is_read) {
-                (true, _, true) => self.finish(at, events),
-                (false, true, _) => begun.push(at),
-                _ => {}
+                self.finish_if_read(at, events);
+            } else if log.opened || log.segments_done > 0 || (opened.is_none() && log.is_scanned()) {
+                begun.push(at);
             }
         }
         // Finished partitions come first, so that their threads are free for the new ones.
         for at in begun {
-            let is_read = self.begin_log(at, events);
-            if is_read {
-                self.finish(at, events);
-            }
+            self.begin_log(at, events);
+            self.finish_if_read(at, events);
         }
         self.free_threads(threads, events);
     }
 
-    /// Emits the start and the progress of a partition. Returns whether it is already read in full.
-    fn begin_log(&mut self, at: usize, events: &mut Vec<StartupEvent>) -> bool {
-        let (dirs, Some(log)) = (&self.dirs, self.logs.get_mut(at)) else {
-            return false;
-        };
+    /// Emits the start and the progress of a partition.
+    fn begin_log(&mut self, at: usize, events: &mut Vec<StartupEvent>) {
+        let Some(log) = self.logs.get_mut(at) else { return };
         self.begun += 1;
         log.state = InferredState::InProgress(self.begun);
-        let first = log.log.segments.first();
-        if let (Some(first), Some(dir)) = (first, dirs.get(log.dir)) {
+        if let (Some(first), Some(dir)) = (log.log.segments.first(), self.dirs.get(log.dir)) {
             events.push(StartupEvent::SegmentBegun {
                 log: log.log.name.clone(),
-                dir: dir.path.clone(),
+                dir: dir.loaded.path.clone(),
                 base_offset: first.base_offset,
                 of: Some((0, log.log.segments.len() as u64)),
             });
             log.emit_segments(0, events);
         }
-        log.segments_done == log.log.segments.len()
+    }
+
+    fn finish_if_read(&mut self, at: usize, events: &mut Vec<StartupEvent>) {
+        if self.logs.get(at).is_some_and(|log| log.segments_done == log.log.segments.len()) {
+            self.finish(at, events);
+        }
     }
 
     fn finish(&mut self, at: usize, events: &mut Vec<StartupEvent>) {
-        let Some(log) = self.logs.get_mut(at) else {
-            return;
-        };
+        let Some(log) = self.logs.get_mut(at) else { return };
+        let Some(dir) = self.dirs.get_mut(log.dir) else { return };
         log.state = InferredState::Done;
-        let dir = log.dir;
-        if let Some(done) = self.done.get_mut(dir) {
-            *done += 1;
-        }
-        let (Some(log), Some(of)) = (self.logs.get(at), self.dirs.get(dir)) else {
-            return;
-        };
-        events.push(StartupEvent::LogDone {
-            dir: of.path.clone(),
-            name: log.log.name.clone(),
-            done: self.done.get(dir).copied().unwrap_or(0),
-            total: self.logs_of(dir),
-        });
+        dir.done += 1;
+        let name = log.log.name.clone();
+        events.push(StartupEvent::LogDone { dir: dir.loaded.path.clone(), name, done: dir.done, total: dir.total });
     }
 
     /// Finishes the oldest partitions if more are in progress than there are threads. Such a partition wrote no new
@@ -514,7 +465,7 @@ mod tests {
         }
 
         /// Returns the events of one poll, each as a label and a number.
-        fn look(&mut self, opened: Option<&[&str]>, threads: usize) -> Vec<String> {
+        fn poll(&mut self, opened: Option<&[&str]>, threads: usize) -> Vec<String> {
             let opened: Option<Vec<PathBuf>> = opened.map(|names| names.iter().map(PathBuf::from).collect());
             let mut events = Vec::new();
             let signs = &mut self.signs;
@@ -541,20 +492,20 @@ mod tests {
         let before = dir.began - std::time::Duration::from_mins(1);
         let file = fs::File::options().write(true).open(dir.tmp.path().join(old));
         file.unwrap().set_modified(before).unwrap();
-        assert!(dir.look(None, 1).is_empty());
+        assert!(dir.poll(None, 1).is_empty());
         fs::remove_file(dir.tmp.path().join(old)).unwrap();
         dir.write(INDEX, PREALLOCATED_INDEX_BYTES);
-        assert_eq!(dir.look(None, 1), ["a-0 of 3"]);
+        assert_eq!(dir.poll(None, 1), ["a-0 of 3"]);
         dir.write(INDEX, 800);
         dir.write(old, 1);
-        assert_eq!(dir.look(None, 1), ["a-0 at 9"]);
-        assert!(dir.look(None, 1).is_empty());
+        assert_eq!(dir.poll(None, 1), ["a-0 at 9"]);
+        assert!(dir.poll(None, 1).is_empty());
         // Two segments and another partition finish between two polls.
         dir.write("a-0/00000000000000000020.snapshot", 1);
         dir.write("a-0/00000000000000000031.snapshot", 1);
         dir.write("b-0/00000000000000000001.snapshot", 1);
         let labels = ["a-0 at 20", "a-0 done 1", "b-0 of 1", "b-0 done 2"];
-        assert_eq!(dir.look(None, 1), labels);
+        assert_eq!(dir.poll(None, 1), labels);
         assert_eq!(dir.signs.left(), 0);
     }
 
@@ -562,13 +513,13 @@ mod tests {
     fn an_open_partition_is_in_progress_or_done() {
         let mut dir = Dir::of(&[("a-0", &[(0, 10)]), ("b-0", &[]), ("c-0", &[(0, 7)])]);
         let a = "/d/a-0/00000000000000000000.log";
-        assert_eq!(dir.look(Some(&[a]), 1), ["a-0 of 1"]);
+        assert_eq!(dir.poll(Some(&[a]), 1), ["a-0 of 1"]);
         // This partition has nothing to read.
         let b = "/d/b-0/00000000000000000000.log";
-        assert_eq!(dir.look(Some(&[b]), 2), ["b-0 done 1"]);
+        assert_eq!(dir.poll(Some(&[b]), 2), ["b-0 done 1"]);
         // A thread recovers one partition at a time, so the other is done although it wrote no snapshot.
         let c = "/d/c-0/00000000000000000000.log";
-        assert_eq!(dir.look(Some(&[c]), 1), ["c-0 of 1", "a-0 done 2"]);
+        assert_eq!(dir.poll(Some(&[c]), 1), ["c-0 of 1", "a-0 done 2"]);
         assert!(dir.signs.has_one_of(&[PathBuf::from("/elsewhere/c-0/1.log")]));
         assert!(!dir.signs.has_one_of(&[PathBuf::from("/d/__cluster_metadata-0/1.log")]));
     }

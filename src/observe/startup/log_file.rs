@@ -4,18 +4,15 @@ use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
+use crate::observe::process::{file_identity, is_broker, open_under};
 use crate::observe::server_log::{ServerLogReader, StartupEvent};
-use crate::observe::{is_broker, open_under};
 
 const SERVER_LOG: &str = "server.log";
 /// The bytes at the start of a file that show what it is.
 const HEAD_BYTES: u64 = 64 << 10;
 /// Parts of the names of Kafka's other logs, which have the same layout.
 const OTHER_LOGS: [&str; 7] = ["controller", "state-change", "cleaner", "request", "authorizer", "audit", "-gc"];
-/// The pause between two searches is this many times as long as the last one. A broker can have 100,000 files open.
-const PAUSE_PER_SEARCH: u32 = 200;
 
 /// How well a file serves as the server log, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -92,9 +89,7 @@ fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
     let read = File::open(descriptor).and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut head));
     let mut reader = ServerLogReader::new();
     let mut has_start = false;
-    reader.feed(&head, |timed| {
-        has_start |= timed.event == StartupEvent::ProcessStarted;
-    });
+    reader.feed(&head, |timed| has_start |= timed.event == StartupEvent::ProcessStarted);
     // The caller reports a file that cannot be read.
     let has_lines = reader.last_time().is_some() || read.is_err();
     let is_output = descriptor.ends_with("1") || descriptor.ends_with("2");
@@ -110,40 +105,14 @@ fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
 
 /// Returns a path by which this process reaches the file. A name is preferred, because it follows a rotation.
 fn path_here(dir: &Path, descriptor: PathBuf, link: PathBuf) -> PathBuf {
-    let identity = |path: &Path| fs::metadata(path).ok().map(|stat| (stat.dev(), stat.ino()));
-    let open = identity(&descriptor);
+    let open = file_identity(&descriptor);
     let inside = open_under(&dir.join("root"), &link);
-    if open.is_some() && identity(&link) == open {
+    if open.is_some() && file_identity(&link) == open {
         link
-    } else if open.is_none() || identity(&inside) == open {
+    } else if open.is_none() || file_identity(&inside) == open {
         inside
     } else {
         descriptor
-    }
-}
-
-/// Searches again and again for the server log of a process, which opens it only some seconds after its start.
-#[derive(Debug)]
-pub(super) struct LogSearch {
-    due: Instant,
-}
-
-impl LogSearch {
-    pub(super) fn new() -> Self {
-        Self { due: Instant::now() }
-    }
-
-    pub(super) fn is_due(&self) -> bool {
-        Instant::now() >= self.due
-    }
-
-    /// Returns the best log of the process now.
-    pub(super) fn search(&mut self, proc: &Path, pid: u32) -> Option<PathBuf> {
-        let begin = Instant::now();
-        let found = server_log_of(proc, pid).ok().flatten();
-        let pause = begin.elapsed() * PAUSE_PER_SEARCH;
-        self.due = Instant::now() + pause.min(Duration::from_secs(30));
-        found
     }
 }
 

@@ -64,18 +64,25 @@ pub(crate) struct StartupMeter {
 
 impl StartupMeter {
     pub(crate) fn new(logs: Vec<LogBytes>) -> Self {
-        let mut dirs: Vec<DirMeter> = Vec::new();
+        let mut meter = Self { dirs: Vec::new(), counted: 0, by_threads: false, core_share: 1.0 };
         for log in logs {
-            if let Some(dir) = dirs.iter_mut().find(|dir| dir.path == log.dir) {
+            meter.add_dir(&log.dir);
+            if let Some(dir) = meter.dirs.iter_mut().find(|dir| dir.path == log.dir) {
                 dir.add(log);
-            } else {
-                let mut dir = DirMeter::new(&log.dir);
-                dir.add(log);
-                dirs.push(dir);
             }
         }
-        dirs.iter_mut().for_each(DirMeter::begin);
-        Self { dirs, counted: 0, by_threads: false, core_share: 1.0 }
+        meter
+    }
+
+    /// Adds the log dir at `path`, unless it is known.
+    fn add_dir(&mut self, path: &str) {
+        if self.find_dir(path).is_none() {
+            self.dirs.push(DirMeter { path: path.to_owned(), ratio: 1.0, ..DirMeter::default() });
+        }
+    }
+
+    fn find_dir(&self, path: &str) -> Option<&DirMeter> {
+        self.dirs.iter().find(|dir| dir.path == path)
     }
 
     /// Sets the CPU quota in cores. Below one core, the JIT compiler makes proportionally less progress per byte read:
@@ -100,32 +107,20 @@ impl StartupMeter {
             dir.apply_server_log(startup);
         }
         let reads = if startup.phase == StartupPhase::Loading { reads } else { None };
-        let threads = reads.and_then(|reads| Some((reads, self.threads(startup, reads.after.len())?)));
-        self.by_threads = threads.is_some();
-        let mut first = 0;
+        let reads_by_dir = reads.and_then(|reads| self.reads_by_dir(startup, reads));
+        self.by_threads = reads_by_dir.is_some();
+        let reads_by_dir = reads_by_dir.unwrap_or_default();
         for (index, dir) in self.dirs.iter_mut().enumerate() {
-            let own = threads.as_ref().and_then(|(reads, counts)| {
-                let count = *counts.get(index)?;
-                let of = |reads: &[ThreadReads]| {
-                    let own = reads.get(first..first + count)?;
-                    Some(own.to_vec())
-                };
-                let own = (of(&reads.before)?, of(&reads.after)?);
-                first += count;
-                Some(own)
-            });
-            dir.place(startup, own.as_ref());
+            dir.place(startup, reads_by_dir.get(index));
         }
-        let warming = |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
-        let all_cost = warming(DirMeter::cost_done);
-        let all_left = warming(DirMeter::cost_left);
-        for (index, dir) in self.dirs.iter_mut().enumerate() {
-            let own = threads.as_ref().and_then(|(reads, counts)| {
-                let first: usize = counts.iter().take(index).sum();
-                reads.after.get(first..first + counts.get(index)?)
-            });
-            let has_begun = startup.phase >= StartupPhase::Loading;
-            dir.update_estimate(has_begun.then_some(now_ms), all_cost, all_left, own);
+        if startup.phase >= StartupPhase::Loading {
+            let warming = |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
+            let all_cost = warming(DirMeter::cost_done);
+            let all_left = warming(DirMeter::cost_left);
+            for (index, dir) in self.dirs.iter_mut().enumerate() {
+                let threads = reads_by_dir.get(index).map(|reads| reads.after.as_slice());
+                dir.update_estimate(now_ms, all_cost, all_left, threads);
+            }
         }
         let shares: Option<Vec<_>> = self.dirs.iter().map(DirMeter::share).collect();
         if let Some(end) = shares.as_deref().and_then(last_end_ms) {
@@ -136,7 +131,7 @@ impl StartupMeter {
         }
     }
 
-    /// Returns the source of the last byte positions: the thread counters, or else `told_by`.
+    /// Returns the source of the last byte positions: the thread counters, or else `reported_by`.
     pub(super) fn bytes_source(&self, reported_by: ProgressSource) -> ProgressSource {
         if self.by_threads { ProgressSource::Threads } else { reported_by }
     }
@@ -144,7 +139,6 @@ impl StartupMeter {
     /// Returns the combined progress of all log dirs. The time left is that of the slowest.
     pub(crate) fn progress(&self) -> RecoveryProgress {
         let mut all = RecoveryProgress::default();
-        let mut left: Option<Option<TimeEstimate>> = None;
         for dir in &self.dirs {
             let progress = dir.progress;
             all.bytes_done += progress.bytes_done;
@@ -154,25 +148,20 @@ impl StartupMeter {
             {
                 all.bytes_per_s = Some(all.bytes_per_s.unwrap_or(0) + rate);
             }
-            left = Some(match (left, progress.left) {
-                (None, left) => left,
-                (Some(Some(one)), Some(other)) => Some(TimeEstimate {
-                    least_ms: one.least_ms.max(other.least_ms),
-                    likely_ms: one.likely_ms.max(other.likely_ms),
-                    most_ms: one.most_ms.max(other.most_ms),
-                }),
-                _ => None,
-            });
         }
-        all.left = left.flatten();
+        let estimates: Option<Vec<_>> = self.dirs.iter().map(|dir| dir.progress.left).collect();
+        all.left = estimates.into_iter().flatten().reduce(|one, other| TimeEstimate {
+            least_ms: one.least_ms.max(other.least_ms),
+            likely_ms: one.likely_ms.max(other.likely_ms),
+            most_ms: one.most_ms.max(other.most_ms),
+        });
         let mut busy = self.dirs.iter().filter(|dir| dir.is_busy()).peekable();
         all.on_processor = busy.peek().is_some() && busy.all(|dir| dir.progress.on_processor);
         all
     }
 
     pub(crate) fn dir(&self, path: &str) -> Option<RecoveryProgress> {
-        let dir = self.dirs.iter().find(|dir| dir.path == path)?;
-        Some(dir.progress)
+        Some(self.find_dir(path)?.progress)
     }
 
     /// Returns the log dirs whose files were listed, with their partition counts.
@@ -183,29 +172,35 @@ impl StartupMeter {
 
     /// Returns whether the log dir at `dir` has a partition dir of this name.
     pub(super) fn knows(&self, dir: &str, name: &str) -> bool {
-        let mut dirs = self.dirs.iter();
-        dirs.any(|known| known.path == dir && known.by_name.contains_key(name))
+        self.find_dir(dir).is_some_and(|dir| dir.by_name.contains_key(name))
     }
 
     /// Returns the size that a segment had before the startup, in bytes.
     fn segment_bytes(&self, dir: &str, name: &str, base_offset: Offset) -> Option<u64> {
-        let dir = self.dirs.iter().find(|known| known.path == dir)?;
-        let log = dir.logs.get(*dir.by_name.get(name)?)?;
-        let mut segments = log.segments.iter();
-        let found = segments.find(|segment| segment.base_offset == base_offset)?;
-        Some(found.bytes)
+        let (_, log) = self.find_dir(dir)?.log(name)?;
+        Some(log.segments.iter().find(|segment| segment.base_offset == base_offset)?.bytes)
     }
 
     /// Returns the progress of the partition `name`, which is being recovered.
     pub(super) fn partition_progress(&self, work: &RecoveringPartition, name: &str) -> Option<PartitionProgress> {
-        let dir = self.dirs.iter().find(|dir| dir.path == work.dir)?;
-        let at = dir.by_name.get(name)?;
-        let log = dir.logs.get(*at)?;
+        let dir = self.find_dir(&work.dir)?;
+        let (at, log) = dir.log(name)?;
         Some(PartitionProgress {
-            bytes_done: dir.in_progress.get(at).copied().unwrap_or(0),
+            bytes_done: dir.in_progress.get(&at).copied().unwrap_or(0),
             bytes_total: log.bytes(),
             segments: log.segments.len() as u64,
         })
+    }
+
+    /// Splits the counters among the log dirs that Kafka has logged.
+    fn reads_by_dir(&self, startup: &LoggedStartup, reads: &ReadCounters) -> Option<Vec<ReadCounters>> {
+        let mut before = reads.before.iter().copied();
+        let mut after = reads.after.iter().copied();
+        let next = |count| ReadCounters {
+            before: before.by_ref().take(count).collect(),
+            after: after.by_ref().take(count).collect(),
+        };
+        Some(self.threads(startup, reads.after.len())?.into_iter().map(next).collect())
     }
 
     /// Returns the number of recovery threads of each log dir, in the meter's order.
@@ -232,22 +227,16 @@ impl StartupMeter {
         };
         let fits = |counts: &Vec<usize>| {
             let mut both = counts.iter().zip(&self.dirs);
-            both.all(|(count, dir)| *count >= dir.min_threads())
+            both.all(|(count, dir)| *count >= dir.lanes.len())
         };
-        let mut settings = (1..=MAX_THREADS).filter_map(counts_of);
-        let smallest = settings.next()?;
-        if fits(&smallest) {
-            return Some(smallest);
-        }
-        settings.find(fits).or(Some(smallest))
+        let settings = || (1..=MAX_THREADS).filter_map(counts_of);
+        settings().find(fits).or_else(|| settings().next())
     }
 
     /// Sorts the log dirs into the order in which Kafka logged them.
     pub(super) fn order(&mut self, startup: &LoggedStartup) {
         for dir in &startup.dirs {
-            if !self.dirs.iter().any(|known| known.path == dir.path) {
-                self.dirs.push(DirMeter::new(&dir.path));
-            }
+            self.add_dir(&dir.path);
         }
         let place = |path: &str| startup.dirs.iter().position(|dir| dir.path == path);
         self.dirs.order_by_key(|dir| place(&dir.path).unwrap_or(usize::MAX));
@@ -266,7 +255,7 @@ struct Lane {
 }
 
 /// The progress of one log dir and its recovery threads.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct DirMeter {
     path: String,
     logs: Vec<LogBytes>,
@@ -285,32 +274,17 @@ struct DirMeter {
 }
 
 impl DirMeter {
-    fn new(path: &str) -> Self {
-        Self {
-            path: path.to_owned(),
-            logs: Vec::new(),
-            by_name: HashMap::new(),
-            is_done: Vec::new(),
-            done_logs: 0,
-            done_bytes: 0,
-            done_cost: 0.0,
-            lanes: Vec::new(),
-            ratio: 1.0,
-            in_progress: BTreeMap::new(),
-            estimator: Estimator::default(),
-            progress: RecoveryProgress::default(),
-        }
-    }
-
     fn add(&mut self, log: LogBytes) {
         self.by_name.insert(log.name.clone(), self.logs.len());
+        self.progress.bytes_total += log.bytes();
         self.logs.push(log);
         self.is_done.push(false);
     }
 
-    /// Computes the total after all partitions were added.
-    fn begin(&mut self) {
-        self.progress.bytes_total = self.logs.iter().map(LogBytes::bytes).sum();
+    /// Returns the partition `name` with its index in `logs`.
+    fn log(&self, name: &str) -> Option<(usize, &LogBytes)> {
+        let at = *self.by_name.get(name)?;
+        Some((at, self.logs.get(at)?))
     }
 
     /// Drops the partitions: the dir was shut down cleanly, so Kafka recovers none.
@@ -330,15 +304,11 @@ impl DirMeter {
     }
 
     fn finish(&mut self, done: &FinishedPartition) {
-        let at = self.by_name.get(&done.name).or_else(|| self.by_name.get(&done.partition));
-        let Some(at) = at.copied() else { return };
-        let Some(is_done) = self.is_done.get_mut(at) else {
-            return;
-        };
+        let Some(&at) = self.by_name.get(&done.name).or_else(|| self.by_name.get(&done.partition)) else { return };
+        let (Some(log), Some(is_done)) = (self.logs.get(at), self.is_done.get_mut(at)) else { return };
         if std::mem::replace(is_done, true) {
             return;
         }
-        let Some(log) = self.logs.get(at) else { return };
         let bytes = log.bytes();
         let work = log.work();
         let cost = cost_factor(log);
@@ -370,12 +340,7 @@ impl DirMeter {
             if work.dir != self.path {
                 continue;
             }
-            let Some(&at) = self.by_name.get(name) else {
-                continue;
-            };
-            let Some(log) = self.logs.get(at) else {
-                continue;
-            };
+            let Some((at, log)) = self.log(name) else { continue };
             let before = log.before(work.base_offset);
             let factor = read_factor(log);
             let logged = scaled(log.silent() + before, factor);
@@ -393,17 +358,15 @@ impl DirMeter {
     /// read.
     ///
     /// Only the sum is reliable: threads are matched to partitions by their order, which may be wrong.
-    fn place(&mut self, startup: &LoggedStartup, reads: Option<&(Vec<ThreadReads>, Vec<ThreadReads>)>) {
+    fn place(&mut self, startup: &LoggedStartup, reads: Option<&ReadCounters>) {
         let mut in_work: u64 = 0;
-        if let Some((before, after)) = reads {
+        if let Some(ReadCounters { before, after }) = reads {
             self.learn(before, after);
             let (logged, current) = self.logged();
             let all = over(sum(after), self.ratio).clamp(logged, logged + current) - logged;
             let within = self.spread(after, all);
             for (name, work) in startup.working.iter().filter(|(_, work)| work.dir == self.path) {
-                let Some((at, log)) = self.by_name.get(name).and_then(|at| Some((*at, self.logs.get(*at)?))) else {
-                    continue;
-                };
+                let Some((at, log)) = self.log(name) else { continue };
                 let within = within.get(work.lane).copied().unwrap_or(0);
                 let bytes = log.before(work.base_offset) + over(within, read_factor(log));
                 in_work += bytes;
@@ -413,8 +376,7 @@ impl DirMeter {
         } else {
             // Count whole segments only: the earlier estimates for each thread do not add up.
             for (name, work) in startup.working.iter().filter(|(_, work)| work.dir == self.path) {
-                let log = self.by_name.get(name).and_then(|at| self.logs.get(*at));
-                in_work += log.map_or(0, |log| log.before(work.base_offset));
+                in_work += self.log(name).map_or(0, |(_, log)| log.before(work.base_offset));
             }
         }
         let total = self.progress.bytes_total;
@@ -489,11 +451,6 @@ impl DirMeter {
         })
     }
 
-    /// Returns the minimum number of threads that the server log implies.
-    fn min_threads(&self) -> usize {
-        self.lanes.len()
-    }
-
     /// Returns the dir's share of the CPUs, or `None` while there is no estimate.
     fn share(&self) -> Option<DirCpuUse> {
         self.estimator.share(self.progress.left?, self.lanes.len())
@@ -503,13 +460,11 @@ impl DirMeter {
         self.progress.bytes_done < self.progress.bytes_total
     }
 
-    fn update_estimate(&mut self, now_ms: Option<i64>, all_cost: f64, all_left: f64, threads: Option<&[ThreadReads]>) {
-        let Some(at_ms) = now_ms else { return };
-        let work_cost = self.cost_done();
+    fn update_estimate(&mut self, at_ms: i64, all_cost: f64, all_left: f64, threads: Option<&[ThreadReads]>) {
         self.estimator.add_sample(ProgressSample {
             at_ms,
             bytes: self.progress.bytes_done,
-            cost: work_cost,
+            cost: self.cost_done(),
             all_cost,
             logs: self.done_logs,
             cpu_ms: threads.and_then(|all| all.iter().map(|thread| thread.cpu_ms).sum()),
@@ -576,10 +531,7 @@ pub(super) fn truncated_bytes(problem: &LoggedProblem, meter: &StartupMeter, roo
     let file = segment_file_name(*base_offset, FileKind::Log);
     let here = Path::new(dir).join(log).join(file);
     let inside = root.and_then(|root| std::fs::metadata(open_under(root, &here)).ok());
-    let now = match inside {
-        Some(inside) => inside.len(),
-        None => std::fs::metadata(&here).ok()?.len(),
-    };
+    let now = inside.or_else(|| std::fs::metadata(&here).ok())?.len();
     before.checked_sub(now).filter(|cut| *cut > 0)
 }
 

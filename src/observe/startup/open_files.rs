@@ -29,10 +29,7 @@ impl OpenFileTracker {
         let mut logs = BTreeMap::new();
         let mut new = Vec::new();
         self.sockets.clear();
-        for entry in fs::read_dir(proc.join(pid.to_string()).join("fd"))? {
-            let Ok(path) = entry.map(|entry| entry.path()) else {
-                continue;
-            };
+        for path in fs::read_dir(proc.join(pid.to_string()).join("fd"))?.flatten().map(|entry| entry.path()) {
             let number = path.file_name().and_then(|name| name.to_str()?.parse().ok());
             let Some(number) = number else { continue };
             if let Some(known) = self.logs.remove(&number) {

@@ -27,7 +27,7 @@ pub struct RecoveryProgress {
 }
 
 /// The state of one log dir of a starting broker.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct DirReport {
     /// Its path, as the broker sees it.
     pub path: String,
@@ -103,6 +103,12 @@ pub struct SourceReport {
     pub turned: u64,
 }
 
+impl SourceReport {
+    pub(super) fn new(source: ProgressSource, at: Option<Timestamp>, trouble: Option<String>) -> Self {
+        Self { source, at, trouble, turned: 0 }
+    }
+}
+
 /// The result of one poll. Finished partitions and problems appear only in the first report after they happen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartupReport {
@@ -133,7 +139,6 @@ pub struct StartupReport {
     /// What the first retention pass will delete; `None` before that is known.
     #[serde(default)]
     pub first_pass: Option<FirstPass>,
-    /// The health of each source.
     pub sources: Vec<SourceReport>,
     /// The outcome; `None` while the startup is in progress.
     pub end: Option<StartupEnd>,
@@ -156,21 +161,21 @@ impl StartupReport {
 
     /// Merges in the one-time items of an `older` report that was not delivered.
     pub(crate) fn absorb(&mut self, older: Self) {
-        let finished = std::mem::take(&mut self.finished);
-        self.finished = older.finished.into_iter().chain(finished).collect();
-        let troubles = std::mem::take(&mut self.troubles);
-        self.troubles = older.troubles.into_iter().chain(troubles).collect();
+        self.finished.splice(..0, older.finished);
+        self.troubles.splice(..0, older.troubles);
         self.history = self.history.take().or(older.history);
     }
 
     /// Returns the unfinished log dir with the most time left; `None` if the broker has only one dir.
     pub(crate) fn slowest(&self) -> Option<&DirReport> {
+        if self.dirs.len() <= 1 {
+            return None;
+        }
         let left = |dir: &&DirReport| {
             let progress = dir.progress?;
             (progress.bytes_done < progress.bytes_total).then_some(progress.left?.likely_ms)
         };
-        let working: Vec<&DirReport> = self.dirs.iter().filter(|dir| left(dir).is_some()).collect();
-        (self.dirs.len() > 1).then(|| working.into_iter().max_by_key(left)).flatten()
+        self.dirs.iter().filter(|dir| left(dir).is_some()).max_by_key(left)
     }
 }
 

@@ -38,9 +38,7 @@ impl ProcessIdentity {
     /// Returns the start time in Unix ms, accurate to a second; `None` if the host's boot time is not readable.
     pub(crate) fn began_ms(&self, proc: &Path) -> Option<i64> {
         let host_began = boot_time(&fs::read_to_string(proc.join("stat")).ok()?)?;
-        let ticks = rustix::param::clock_ticks_per_second().max(1);
-        let seconds = i64::try_from(self.started / ticks).ok()?;
-        Some((host_began + seconds) * 1000)
+        Some((host_began + i64::try_from(self.began_s()).ok()?) * 1000)
     }
 
     /// Returns the start time in seconds since the host booted.
@@ -95,12 +93,10 @@ const NAME_POLLS: u8 = 20;
 /// The number of polls after which a thread that has read nothing is accepted by its name alone.
 const CONFIRM_POLLS: u8 = 10;
 
-/// The counters of one thread.
 #[derive(Debug, Clone, Copy, Default)]
 struct ThreadState {
     /// The counters at the last mark.
     before: ThreadReads,
-    /// The latest counters.
     now: ThreadReads,
     polls: u8,
 }
@@ -120,7 +116,8 @@ pub(crate) struct RecoveryThreads {
     others: BTreeMap<u32, u8>,
     /// A thread that has ended keeps its last counters.
     seen: BTreeMap<ThreadKey, ThreadState>,
-    alive: usize,
+    /// The number of live recovery threads at the last poll.
+    pub(super) alive: usize,
 }
 
 impl RecoveryThreads {
@@ -135,31 +132,27 @@ impl RecoveryThreads {
         let mut others = BTreeMap::new();
         let mut denied = None;
         let alive_before = std::mem::take(&mut self.alive);
-        for entry in fs::read_dir(tasks)? {
-            let Ok(thread) = entry.map(|entry| entry.path()) else {
-                continue;
-            };
+        for thread in fs::read_dir(tasks)?.flatten().map(|entry| entry.path()) {
             let id = thread.file_name().and_then(|id| id.to_str()?.parse().ok());
             let Some(id) = id else { continue };
-            let looks = self.others.get(&id).copied().unwrap_or(0);
-            if looks < NAME_POLLS {
+            let checks = self.others.get(&id).copied().unwrap_or(0);
+            if checks < NAME_POLLS {
                 // The thread may have ended since the listing.
                 let Ok(name) = fs::read_to_string(thread.join("comm")) else {
                     continue;
                 };
                 if name.starts_with(RECOVERY_THREAD) {
                     self.alive += 1;
-                    match self.take(&thread, id) {
-                        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                            denied = Some(error);
-                        }
-                        _ => {}
+                    if let Err(error) = self.take(&thread, id)
+                        && error.kind() == io::ErrorKind::PermissionDenied
+                    {
+                        denied = Some(error);
                     }
                     continue;
                 }
             }
             self.forget(&thread, id);
-            others.insert(id, looks.saturating_add(1).min(NAME_POLLS));
+            others.insert(id, checks.saturating_add(1).min(NAME_POLLS));
         }
         self.others = others;
         if self.alive != alive_before {
@@ -202,11 +195,6 @@ impl RecoveryThreads {
         }
     }
 
-    /// Returns the number of live recovery threads at the last poll.
-    pub(crate) fn alive(&self) -> usize {
-        self.alive
-    }
-
     /// Returns each thread's counters at the last mark and now, in start order. Threads that have ended are included.
     pub(crate) fn reads(&self) -> ReadCounters {
         let seen = self.seen.values().filter(|seen| seen.counts());
@@ -239,7 +227,7 @@ mod tests {
         // This thread has started but has not set its name yet.
         thread(8, "java", 50, 0);
         look(&mut threads);
-        assert_eq!((threads.alive(), threads.reads()), (0, ReadCounters::default()));
+        assert_eq!((threads.alive, threads.reads()), (0, ReadCounters::default()));
         thread(8, "log-recovery-/v", 50, 30);
         look(&mut threads);
         threads.mark();
@@ -260,7 +248,7 @@ mod tests {
         fs::remove_dir_all(tasks.join("8")).unwrap();
         thread(3, "log-recovery-/v", 60, 20);
         look(&mut threads);
-        assert_eq!((threads.alive(), bytes(&threads.reads().after)), (1, vec![31, 20]));
+        assert_eq!((threads.alive, bytes(&threads.reads().after)), (1, vec![31, 20]));
         for _ in 0..NAME_POLLS {
             look(&mut threads);
         }

@@ -10,17 +10,17 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::attempts::{StartupHistory, failed_before};
+use super::attempts::{StartupHistory, failed_of};
 use super::changes::StartupChanges;
 use super::dir_reports::{Gauges, dir_reports};
-use super::event_source::{EventSource, LogGrowth};
+use super::event_source::EventSource;
 use super::log_bytes::LogBytes;
-use super::log_file::LogSearch;
-use super::meter::{ReadCounters, StartupMeter, truncated_bytes};
+use super::log_file::server_log_of;
+use super::meter::{StartupMeter, truncated_bytes};
 use super::open_files::is_listening;
 use super::report::{ProgressSource, SourceReport, StartupReport, WorkReport};
 use super::threads::{ProcessIdentity, RecoveryThreads, ThreadReads};
-use crate::observe::metrics::MetricsPoll;
+use crate::observe::metrics::MetricsAgent;
 use crate::observe::server_log::{
     LineTime, LogSource, LoggedProblem, LoggedStartup, LoggedStartups, StartupEnd, StartupEvent, StartupPhase,
     StrayFilter, Symptoms, TimedEvent,
@@ -39,30 +39,29 @@ pub(crate) const SETTLE: Duration = Duration::from_secs(3);
 /// How often the process is asked for what its log lacks.
 const SIGNS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The inputs of a startup watch.
-#[derive(Debug)]
-pub(crate) struct StartupSources {
-    /// The broker's process, if it runs on this host.
-    pub process: Option<ProcessIdentity>,
-    pub reported_by: EventSource,
-    /// The segments that the startup reads, if the log dirs are visible.
-    pub logs: Option<Vec<LogBytes>>,
-    /// Whether the server log certainly belongs to the process and the log dirs.
-    pub origin: LogOrigin,
-    /// The metrics poller, if the broker has an agent.
-    pub metrics: Option<MetricsPoll>,
+/// The pause between two searches for a better log is this many times as long as the last search. A broker can have
+/// 100,000 files open.
+const PAUSE_PER_SEARCH: u32 = 200;
+const MAX_SEARCH_PAUSE: Duration = Duration::from_secs(30);
+
+/// Whether a server log without a known process can still grow, as of the last poll.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LogGrowth {
+    Possible,
+    /// The log itself shows that it has ended.
+    Ended,
+    /// The caller found that the broker is gone.
+    BrokerGone,
 }
 
 /// Whether a server log belongs to the local broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LogOrigin {
-    /// The log belongs to the local broker.
     Own,
     /// The log belongs to the local broker if it names the same log dirs.
     Perhaps,
 }
 
-/// Watches one startup.
 #[derive(Debug)]
 pub(crate) struct StartupWatch {
     process: Option<ProcessIdentity>,
@@ -77,16 +76,15 @@ pub(crate) struct StartupWatch {
     threads: Counters,
     log_at: Option<Timestamp>,
     growth: LogGrowth,
-    metrics: Option<MetricsPoll>,
     gauges: Gauges,
     reported: Reported,
-    /// Searches for a better log, unless the operator named one.
-    search: Option<LogSearch>,
+    /// When the process is next asked for a better log, which it opens only some seconds after its start.
+    next_search: Option<Instant>,
+    last_poll: Option<Instant>,
     signs: ProcessSigns,
     pub(crate) strays: Option<StrayFilter>,
 }
 
-/// The state of the thread counters.
 #[derive(Debug, Default)]
 struct Counters {
     at: Option<Timestamp>,
@@ -106,26 +104,33 @@ struct Reported {
 }
 
 impl StartupWatch {
-    pub(crate) fn new(sources: StartupSources) -> Self {
-        let StartupSources { process, reported_by, logs, origin, metrics } = sources;
+    /// `process` is known if the broker runs on this host, and the `logs` that it reads if its log dirs are visible.
+    /// The broker counts as up once it has opened one of `ports`.
+    pub(crate) fn new(
+        process: Option<ProcessIdentity>,
+        events: EventSource,
+        logs: Option<Vec<LogBytes>>,
+        origin: LogOrigin,
+        ports: Vec<u16>,
+        agents: Vec<MetricsAgent>,
+    ) -> Self {
+        let has_metrics = !agents.is_empty();
+        let gauges = Gauges::start(agents);
         tracing::debug!(
             target: "startup",
             pid = process.map(|process| process.pid),
-            events_from = reported_by.source().name(),
+            events_from = events.source().name(),
             partitions = logs.as_ref().map(Vec::len),
             ?origin,
-            has_metrics = metrics.is_some(),
+            has_metrics,
             "Watching a startup."
         );
+        // The start time of this process is irrelevant to a log that may be another broker's.
+        let own = if origin == LogOrigin::Own { process } else { None };
         Self {
-            // The start time of this process is irrelevant to a log that may be another broker's.
-            began_ms: if origin == LogOrigin::Own {
-                process.and_then(|process| process.began_ms(Path::new(PROC)))
-            } else {
-                None
-            },
+            began_ms: own.and_then(|process| process.began_ms(Path::new(PROC))),
             process,
-            events: reported_by,
+            events,
             startups: LoggedStartups::default(),
             meter: meter_of(logs, process),
             origin,
@@ -133,11 +138,11 @@ impl StartupWatch {
             threads: Counters::default(),
             log_at: None,
             growth: LogGrowth::Possible,
-            metrics,
-            gauges: Gauges::default(),
+            gauges,
             reported: Reported::default(),
-            search: None,
-            signs: ProcessSigns::default(),
+            next_search: None,
+            last_poll: None,
+            signs: ProcessSigns { ports, ..ProcessSigns::default() },
             strays: None,
         }
     }
@@ -163,16 +168,20 @@ impl StartupWatch {
 
     /// Returns whether the input is not a Kafka server log.
     pub(crate) fn is_foreign(&self) -> bool {
-        self.events.is_foreign()
+        self.events.log().is_some_and(|log| log.reader.is_foreign())
     }
 
     /// Returns whether the server log may still grow. For a file with a known process, the process must be running.
     /// Otherwise the log must not have ended.
     pub(crate) fn may_grow(&self) -> bool {
-        match (self.process, self.events.is_file()) {
-            (Some(_), true) => self.is_running(),
-            _ => self.growth == LogGrowth::Possible && self.events.no_log().is_none(),
+        if self.has_process() && self.reads_file() {
+            return self.is_running();
         }
+        self.growth == LogGrowth::Possible && self.no_log().is_none()
+    }
+
+    fn reads_file(&self) -> bool {
+        self.events.log().is_some_and(LogSource::is_file)
     }
 
     /// Marks the broker as gone. The next poll reads the rest of its log file and ends the startup.
@@ -182,7 +191,7 @@ impl StartupWatch {
 
     /// Returns whether a log file is the only source, with no known process.
     pub(crate) fn is_by_file_alone(&self) -> bool {
-        self.process.is_none() && self.events.is_file()
+        self.process.is_none() && self.reads_file()
     }
 
     /// Returns the reason why the server log is unavailable, as a clause; `None` if it is available.
@@ -192,14 +201,9 @@ impl StartupWatch {
 
     /// Returns the watched startup: the newest in the log, unless it is older than the process.
     pub(crate) fn startup(&self) -> Option<&LoggedStartup> {
-        self.present(&self.startups)
-    }
-
-    /// Returns the newest of `startups`, unless it belongs to an earlier process than the watched one.
-    fn present<'a>(&self, startups: &'a LoggedStartups) -> Option<&'a LoggedStartup> {
-        let startup = startups.last()?;
+        let startup = self.startups.last()?;
         // A process that has not logged yet is not one of the startups in the rotated files.
-        if self.process.is_some() && self.events.is_silent() && !self.signs.is_only_source {
+        if self.process.is_some() && self.events.log().is_some_and(LogSource::is_silent) && !self.signs.is_only_source {
             return None;
         }
         // A log of warnings has no first line of a process, but it has the fatal error of an earlier one.
@@ -209,12 +213,23 @@ impl StartupWatch {
         }
     }
 
+    /// Spaces out the polls by `interval`, and returns the timeout for the next one.
+    ///
+    /// A running broker logs hundreds of lines a second and needs the CPUs, so this sleeps and returns zero. With only
+    /// a server log, it returns `interval`, because new lines end the wait early.
+    pub(crate) fn wait_for_poll(&mut self, interval: Duration) -> Duration {
+        if !self.has_process() {
+            return interval;
+        }
+        if let Some(last) = self.last_poll {
+            std::thread::sleep(interval.saturating_sub(last.elapsed()));
+        }
+        self.last_poll = Some(Instant::now());
+        Duration::ZERO
+    }
+
     /// Polls all sources, waiting at most `timeout` for new log lines. Returns `None` until the log shows this
     /// startup.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the server log cannot be read.
     pub(crate) fn poll(&mut self, now: Timestamp, timeout: Duration) -> io::Result<Option<StartupReport>> {
         let proc = Path::new(PROC);
         // Check the process before reading the log, so that the last lines of a process that has exited are not missed.
@@ -222,16 +237,19 @@ impl StartupWatch {
         let is_running = own.map(|process| process.is_running(proc));
         let before = self.read_threads(is_running);
         self.threads.seen.mark();
-        let alive = (is_running != Some(false)).then(|| self.threads.seen.alive());
-        if (self.events).take(&mut self.startups, timeout, alive, now)? {
+        let alive = (is_running != Some(false)).then_some(self.threads.seen.alive);
+        if self.events.take(&mut self.startups, timeout, alive, now)? {
             self.log_at = Some(now);
         }
-        if is_running == Some(true) {
-            self.add_unlogged();
-            self.search_log();
+        if let (Some(process), Some(true)) = (own, is_running) {
+            self.add_unlogged(process);
+            self.search_log(process);
         }
-        self.gauges.take(self.metrics.as_ref(), now);
-        self.growth = self.events.growth(self.growth, now);
+        self.gauges.update(now);
+        if self.growth != LogGrowth::BrokerGone {
+            let is_over = self.events.log().is_some_and(|log| log.is_over(now.0));
+            self.growth = if is_over { LogGrowth::Ended } else { LogGrowth::Possible };
+        }
         let gone = is_running == Some(false) || (is_running.is_none() && self.growth != LogGrowth::Possible);
         if gone {
             self.events.finish(&mut self.startups);
@@ -246,35 +264,27 @@ impl StartupWatch {
             self.threads.last.clone_from(&reads.after);
         }
         let reads = (before && after).then_some(reads);
-        // Moved out so that `self` can be borrowed mutably.
-        let startups = std::mem::take(&mut self.startups);
-        let report = match self.present(&startups) {
-            Some(startup) => Some(self.measure(&startups, startup, reads.as_ref(), gone, now)),
-            None => gone.then(|| self.killed(now)),
+        let report = if self.startup().is_some() {
+            // The startups are moved out so that `self` can be borrowed mutably.
+            let startups = std::mem::take(&mut self.startups);
+            let report = startups.all().split_last().map(|(startup, earlier)| {
+                self.check_origin(startup);
+                if let Some(meter) = &mut self.meter {
+                    meter.order(startup);
+                    meter.measure(startup, reads.as_ref(), now.0);
+                }
+                let end = startup.end.clone().or_else(|| gone.then(|| self.end_after_exit(Some(startup))));
+                self.report(startup, earlier, end, now)
+            });
+            self.startups = startups;
+            report
+        } else {
+            gone.then(|| self.killed(now))
         };
-        self.startups = startups;
         if let Some(report) = &report {
             self.reported.changes.log(report);
         }
         Ok(report)
-    }
-
-    fn measure(
-        &mut self,
-        startups: &LoggedStartups,
-        startup: &LoggedStartup,
-        reads: Option<&ReadCounters>,
-        gone: bool,
-        now: Timestamp,
-    ) -> StartupReport {
-        self.check_origin(startup);
-        let logged = startup.end.clone();
-        let end = logged.or_else(|| gone.then(|| self.end_after_exit(Some(startup))));
-        if let Some(meter) = &mut self.meter {
-            meter.order(startup);
-            meter.measure(startup, reads, now.0);
-        }
-        self.report(startups, startup, end, now)
     }
 
     /// Samples the recovery threads. Returns whether their counters are usable.
@@ -285,8 +295,7 @@ impl StartupWatch {
         match self.threads.seen.poll(Path::new(PROC), process.pid) {
             Ok(()) => true,
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                let why = "the process belongs to another user: run krescue as the broker's user or as \
-                     root";
+                let why = "the process belongs to another user: run krescue as the broker's user or as root";
                 self.threads.trouble = Some(why.to_owned());
                 false
             }
@@ -337,8 +346,8 @@ impl StartupWatch {
     /// Builds the report of one poll. Finished partitions, problems and the history are included only once.
     fn report(
         &mut self,
-        startups: &LoggedStartups,
         startup: &LoggedStartup,
+        earlier: &[LoggedStartup],
         end: Option<StartupEnd>,
         now: Timestamp,
     ) -> StartupReport {
@@ -349,16 +358,14 @@ impl StartupWatch {
         let place = |path: &str| dirs.iter().position(|dir| dir.path == path);
         let works = startup.working.iter().filter_map(|(name, work)| {
             let seen = self.meter.as_ref().and_then(|meter| meter.partition_progress(work, name));
+            let segments = work.segments.or(seen.map(|seen| seen.segments));
             Some(WorkReport {
                 dir: place(&work.dir)?,
                 thread: work.lane,
                 name: name.clone(),
                 base_offset: work.base_offset,
                 segments_done: work.segments_done,
-                segments: work
-                    .segments
-                    .or(seen.map(|seen| seen.segments))
-                    .or_else(|| self.gauges.segments(startup, work)),
+                segments: segments.or_else(|| self.gauges.segments(startup, work)),
                 bytes_done: seen.map_or(0, |seen| seen.bytes_done),
                 bytes_total: seen.map(|seen| seen.bytes_total),
             })
@@ -383,7 +390,10 @@ impl StartupWatch {
             segments_done: startup.segments_done,
             progress: self.meter.as_ref().map(StartupMeter::progress),
             began,
-            history: self.history(startups, startup),
+            history: (!self.reported.history).then(|| StartupHistory {
+                failed: failed_of(earlier),
+                supervision: self.process.map_or_default(|process| supervision_of(Path::new("/"), process.pid)),
+            }),
             troubles: self.new_troubles(startup),
             refused: startup.refused,
             catch_up: None,
@@ -394,7 +404,9 @@ impl StartupWatch {
             end,
             dirs,
         };
-        (self.reported.finished, self.reported.troubles) = (startup.finished.len(), startup.troubles.len());
+        self.reported.finished = startup.finished.len();
+        self.reported.troubles = startup.troubles.len();
+        self.reported.history = true;
         report
     }
 
@@ -414,33 +426,14 @@ impl StartupWatch {
         new
     }
 
-    /// Returns the history on the first call, and `None` afterwards.
-    fn history(&mut self, startups: &LoggedStartups, startup: &LoggedStartup) -> Option<StartupHistory> {
-        if std::mem::replace(&mut self.reported.history, true) {
-            return None;
-        }
-        Some(StartupHistory {
-            failed: failed_before(startups, startup),
-            supervision: self.process.map_or_default(|process| supervision_of(Path::new("/"), process.pid)),
-        })
-    }
-
     fn sources(&self, now: Timestamp) -> Vec<SourceReport> {
-        let threads = self.process.map(|_| SourceReport {
-            source: ProgressSource::Threads,
-            at: self.threads.at,
-            trouble: self.threads.trouble.clone(),
-            turned: 0,
-        });
-        let metrics = self.metrics.as_ref().map(|_| SourceReport {
-            source: ProgressSource::Metrics,
-            at: self.gauges.at,
-            trouble: self.gauges.trouble.clone(),
-            turned: 0,
-        });
-        let is_unseen = self.process.is_none();
-        let reported_by = self.events.reports(self.log_at, is_unseen, now);
-        threads.into_iter().chain(reported_by).chain(metrics).collect()
+        let mut sources = Vec::new();
+        if self.has_process() {
+            sources.push(SourceReport::new(ProgressSource::Threads, self.threads.at, self.threads.trouble.clone()));
+        }
+        sources.extend(self.events.reports(self.log_at, !self.has_process(), now));
+        sources.extend(self.gauges.report());
+        sources
     }
 
     /// Reads a pipe until it ends or `is_enough`, for at most [`SETTLE`]. The next poll reports what was read.
@@ -452,7 +445,7 @@ impl StartupWatch {
         };
         let begin = Instant::now();
         while let Some(left) = SETTLE.checked_sub(begin.elapsed())
-            && !(log.is_file() || log.is_foreign() || log.is_over(now.0))
+            && !(log.is_file() || log.reader.is_foreign() || log.is_over(now.0))
             && !self.startups.last().is_some_and(is_enough)
         {
             if log.take(&mut self.startups, left)? {
@@ -464,7 +457,7 @@ impl StartupWatch {
 
     /// Makes the watch switch to a better log when the process opens one.
     pub(crate) fn follow_process_log(&mut self) {
-        self.search = Some(LogSearch::new());
+        self.next_search = Some(Instant::now());
     }
 
     /// Returns what the log shows about a broker that was up.
@@ -477,24 +470,21 @@ impl StartupWatch {
                 && startup.end_if_gone() == StartupEnd::Killed
         });
         match &mut self.events {
-            EventSource::Log(log) => Some(log.symptoms()).filter(|symptoms| symptoms.is_serving || is_routine),
+            EventSource::Log(log) => Some(log.reader.symptoms()).filter(|symptoms| symptoms.is_serving || is_routine),
             EventSource::Signs(_) => None,
         }
     }
 
-    fn search_log(&mut self) {
+    fn search_log(&mut self, process: ProcessIdentity) {
         let has_ended = self.startup().is_some_and(|startup| startup.end.is_some());
-        let search = self.search.as_mut().filter(|search| search.is_due() && !has_ended);
-        let Some((search, process)) = search.zip(self.process) else {
+        let began = Instant::now();
+        if has_ended || self.next_search.is_none_or(|due| began < due) {
             return;
-        };
-        let proc = Path::new(PROC);
-        let current = match &self.events {
-            EventSource::Log(log) => log.path(),
-            EventSource::Signs(_) => None,
-        };
-        let better = search.search(proc, process.pid);
-        let better = better.filter(|path| Some(path.as_path()) != current);
+        }
+        let best = server_log_of(Path::new(PROC), process.pid).ok().flatten();
+        self.next_search = Some(Instant::now() + MAX_SEARCH_PAUSE.min(began.elapsed() * PAUSE_PER_SEARCH));
+        let current = self.events.log().and_then(LogSource::file_tail).map(|tail| &tail.path);
+        let better = best.filter(|path| Some(path) != current);
         if let Some(log) = better.and_then(|path| LogSource::file(&path).ok()) {
             self.events = EventSource::Log(Box::new(log));
             self.startups = LoggedStartups::default();
@@ -521,23 +511,15 @@ impl StartupWatch {
         }
     }
 
-    /// Lets the broker count as up once it has opened one of `ports`.
-    pub(crate) fn watch_ports(&mut self, ports: Vec<u16>) {
-        self.signs.ports = ports;
-    }
-
     /// Takes the recovery threads as the beginning of the loading, and an open client port as the end of the startup.
-    fn add_unlogged(&mut self) {
+    fn add_unlogged(&mut self, process: ProcessIdentity) {
         let phase = self.startup().map(|startup| startup.phase);
         let is_due = self.signs.last.as_ref().is_none_or(|(at, _)| at.elapsed() >= SIGNS_INTERVAL);
         let is_wanted = self.no_log().is_none() && !self.signs.ports.is_empty() && phase != Some(StartupPhase::Ended);
         if !is_due || !is_wanted {
             return;
         }
-        let Some(process) = self.process else {
-            return;
-        };
-        let seen = if self.threads.seen.alive() > 0 {
+        let seen = if self.threads.seen.alive > 0 {
             (phase < Some(StartupPhase::Loading)).then_some(StartupEvent::LoadingLogs)
         } else {
             is_listening(Path::new(PROC), process.pid, &self.signs.ports).then_some(StartupEvent::Started)
@@ -568,27 +550,4 @@ struct ProcessSigns {
     last: Option<(Instant, Option<StartupEvent>)>,
     /// Whether only the process shows that there is a startup.
     is_only_source: bool,
-}
-
-/// Spaces out polls while the broker is running: it logs hundreds of lines a second and needs the CPUs.
-#[derive(Debug, Default)]
-pub(crate) struct PollInterval {
-    last: Option<Instant>,
-}
-
-impl PollInterval {
-    /// Returns the timeout for the next poll of `watch`.
-    ///
-    /// With a known process, this sleeps until `distance` has passed since the last call and returns zero. With only a
-    /// server log, it returns `distance`, because new lines end the wait early.
-    pub(crate) fn keep(&mut self, watch: &StartupWatch, distance: Duration) -> Duration {
-        if !watch.has_process() {
-            return distance;
-        }
-        if let Some(last) = self.last {
-            std::thread::sleep(distance.saturating_sub(last.elapsed()));
-        }
-        self.last = Some(Instant::now());
-        Duration::ZERO
-    }
 }

@@ -5,7 +5,7 @@
 
 pub(crate) mod systemd;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
@@ -32,14 +32,12 @@ pub struct Supervision {
 /// which rules out an older process with the same id.
 pub(super) fn kernel_kill_of(root: &Path, pid: u32, began_s: u64) -> Option<KernelKill> {
     let kills = kernel_kills(&root.join("dev/kmsg")).ok()?;
-    let of_it = |kill: &KernelKill| kill.pid == pid && kill.at_s >= began_s;
-    kills.into_iter().rev().find(of_it)
+    kills.into_iter().rfind(|kill| kill.pid == pid && kill.at_s >= began_s)
 }
 
 /// Reads the limits on process `pid`. `root` is `/`, except in tests.
 pub fn supervision_of(root: &Path, pid: u32) -> Supervision {
-    let text = fs::read_to_string(root.join(format!("proc/{pid}/cgroup")));
-    let text = text.unwrap_or_default();
+    let text = fs::read_to_string(root.join(format!("proc/{pid}/cgroup"))).unwrap_or_default();
     let unit = super::process::unit_of_cgroup(&text);
     Supervision {
         in_pod: text.contains("kubepods"),
@@ -71,13 +69,15 @@ pub struct Cgroup {
     pub oom_kills: Option<u64>,
 }
 
+/// Returns the controllers and the path of each line of a `/proc/PID/cgroup`. Version 2 names no controllers.
+fn memberships(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.lines().filter_map(|line| line.split_once(':')?.1.split_once(':'))
+}
+
 /// Returns the cgroup that `text` (`/proc/PID/cgroup`) names; `None` where its files cannot be read.
 fn cgroup_of(root: &Path, text: &str) -> Option<Cgroup> {
     let mut found = None;
-    for line in text.lines() {
-        let mut fields = line.splitn(3, ':').skip(1);
-        let controllers = fields.next()?;
-        let path = fields.next()?;
+    for (controllers, path) in memberships(text) {
         let inside = path.trim_start_matches('/');
         if controllers.split(',').any(|name| name == "memory") {
             let dir = root.join("sys/fs/cgroup/memory").join(inside);
@@ -105,12 +105,10 @@ pub(crate) fn spare_memory(root: &Path) -> io::Result<Option<u64>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound && root.join("proc/self").exists() => return Ok(None),
         groups => groups?,
     };
-    for line in groups.lines() {
-        let (mount, path, limit_file, counters) = match *line.splitn(3, ':').collect::<Vec<_>>() {
-            [_, "", path] => ("sys/fs/cgroup", path, "memory.max", ["anon", "shmem"]),
-            [_, "memory", path] => {
-                ("sys/fs/cgroup/memory", path, "memory.limit_in_bytes", ["total_rss", "total_shmem"])
-            }
+    for (controllers, path) in memberships(&groups) {
+        let (mount, limit_file, counters) = match controllers {
+            "" => ("sys/fs/cgroup", "memory.max", ["anon", "shmem"]),
+            "memory" => ("sys/fs/cgroup/memory", "memory.limit_in_bytes", ["total_rss", "total_shmem"]),
             _ => continue,
         };
         for group in Path::new(path.trim_start_matches('/')).ancestors() {
@@ -134,10 +132,7 @@ pub(crate) fn spare_memory(root: &Path) -> io::Result<Option<u64>> {
 pub(super) fn cpu_quota_of(root: &Path, pid: u32) -> Option<f64> {
     let text = fs::read_to_string(root.join(format!("proc/{pid}/cgroup"))).ok()?;
     let mut quotas = Vec::new();
-    for line in text.lines() {
-        let mut fields = line.splitn(3, ':').skip(1);
-        let controllers = fields.next()?;
-        let path = fields.next()?;
+    for (controllers, path) in memberships(&text) {
         let mount = root.join("sys/fs/cgroup").join(controllers);
         let groups = Path::new(path.trim_start_matches('/')).ancestors();
         quotas.extend(groups.filter_map(|group| cpu_quota(&mount.join(group))));
@@ -154,7 +149,7 @@ fn cpu_quota(dir: &Path) -> Option<f64> {
 }
 
 fn read_cgroup(dir: &Path, path: &str, [max, now, events]: [&str; 3]) -> Option<Cgroup> {
-    let text = |name: &str| fs::read_to_string(PathBuf::from(dir).join(name)).ok();
+    let text = |name: &str| fs::read_to_string(dir.join(name)).ok();
     let number = |name: &str| text(name)?.trim().parse::<u64>().ok();
     let memory_now = number(now)?;
     let oom_kills = text(events).and_then(|text| {
@@ -181,10 +176,6 @@ pub struct KernelKill {
 }
 
 /// Reads the kills from the kernel log at `path` (`/dev/kmsg`).
-///
-/// # Errors
-///
-/// Fails if the log cannot be opened, usually for lack of permission.
 fn kernel_kills(path: &Path) -> io::Result<Vec<KernelKill>> {
     let mut kills = Vec::new();
     each_line(path, |record| kills.extend(parse_kill(record)))?;

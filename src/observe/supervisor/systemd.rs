@@ -5,11 +5,10 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::protected_program;
+use crate::observe::protected::quiet_command;
 use crate::observe::server_log::journal::{self, STARTED_ID, STARTING_ID, field, time};
 use crate::observe::unit::syntax::span_ms;
 use crate::observe::unit::{Service, assignments, is_missing};
@@ -102,14 +101,9 @@ pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
 
 /// Returns these properties of `units`, with an empty line between two units.
 fn show(properties: &str, units: &[String]) -> Option<String> {
-    let output = Command::new(protected_program("systemctl")?)
-        .args(["show", "--no-pager", "-p", properties, "--"])
-        .args(units)
-        .env("LC_ALL", "C")
-        .stdin(Stdio::null())
-        .stderr(Stdio::null())
-        .output()
-        .ok()?;
+    let mut systemctl = quiet_command("systemctl")?;
+    systemctl.args(["show", "--no-pager", "-p", properties, "--"]).args(units).env("LC_ALL", "C");
+    let output = systemctl.output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     (output.status.success() && text.contains('=')).then_some(text)
 }
@@ -151,10 +145,8 @@ impl UnitState {
         let last = |keys: &[&str]| all.iter().rfind(|assignment| keys.contains(&assignment.key.as_str()));
         let mut lines = Vec::new();
         for key in ["Requires", "Requisite", "BindsTo", "Wants", "After"] {
-            let names = all
-                .iter()
-                .filter(|assignment| assignment.key == key)
-                .flat_map(|assignment| assignment.value.split_whitespace());
+            let assigned = all.iter().filter(|assignment| assignment.key == key);
+            let names = assigned.flat_map(|assignment| assignment.value.split_whitespace());
             let names: Vec<_> = names.filter(|name| !name.contains('%')).collect();
             lines.push(format!("{key}={}", names.join(" ")));
         }
@@ -365,9 +357,7 @@ impl UnitHistory {
                     history = Self { failures: history.failures, ..Self::default() };
                 }
                 STOPPING_ID => current = Some((TimedPhase::Stop, at)),
-                START_FAILED_ID => {
-                    history.has_start_failed = field(entry, "JOB_RESULT") != "dependency";
-                }
+                START_FAILED_ID => history.has_start_failed = field(entry, "JOB_RESULT") != "dependency",
                 UNIT_FAILED_ID => {
                     history.failures.push(at);
                     // A later start has failed in another way.
@@ -376,13 +366,9 @@ impl UnitHistory {
                     }
                 }
                 // The remaining messages have no id.
-                _ if message.contains("request repeated too quickly") => {
-                    history.refused_at = Some(at);
-                }
+                _ if message.contains("request repeated too quickly") => history.refused_at = Some(at),
                 // After `ExecStop=`, the timeout begins again.
-                _ if message.contains("Stopping timed out") => {
-                    current = Some((TimedPhase::Stop, at));
-                }
+                _ if message.contains("Stopping timed out") => current = Some((TimedPhase::Stop, at)),
                 _ => {
                     let ended = current.take_if(|(phase, _)| match phase {
                         TimedPhase::StartPre => message.contains("-pre operation timed out"),

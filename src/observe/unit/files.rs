@@ -45,9 +45,7 @@ pub(super) fn service_names(root: &Path) -> BTreeSet<String> {
         for (name, path) in list(&root.join(dir), "") {
             // An instance has no file of its own. It is enabled by a link, or configured by a drop-in.
             match name.rsplit_once('.') {
-                Some((_, "wants" | "requires")) => {
-                    names.extend(list(&path, SUFFIX).into_iter().map(|(name, _)| name));
-                }
+                Some((_, "wants" | "requires")) => names.extend(list(&path, SUFFIX).into_iter().map(|(name, _)| name)),
                 Some((unit, "d")) => names.extend([unit.to_owned()]),
                 _ => names.extend([name]),
             }
@@ -172,9 +170,7 @@ fn drop_ins(
                     files.entry(name).or_insert(path);
                 }
             }
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                unreadable.push((dir, error));
-            }
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => unreadable.push((dir, error)),
             Err(_) => {}
         }
     }

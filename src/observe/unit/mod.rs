@@ -91,7 +91,7 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
             variables: &variables,
             is_complete: service.unreadable.is_empty(),
         };
-        let script = Script::of_command(root, (&exec_start.file, &words), environment, cwd.as_deref());
+        let script = Script::of_command(root, &exec_start.file, &words, environment, cwd.as_deref());
         commands = script.found;
         if commands.is_empty() {
             commands.extend(StartCommand::parse(root, &exec_start.file, &words, &variables, cwd.as_deref()));

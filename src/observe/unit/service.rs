@@ -8,6 +8,7 @@ use super::files::{UnitAssignment, UnitFiles, list, read_text};
 use super::syntax::{environment_file, split_words};
 use crate::observe::open_under;
 use crate::observe::script::is_script_option;
+use crate::observe::script::syntax::is_name_char;
 
 /// The value of an environment variable, and where it is set.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,9 +61,7 @@ impl Service {
                     }
                 }
                 ("EnvironmentFile", true) => patterns.clear(),
-                ("EnvironmentFile", false) => {
-                    patterns.push((PathBuf::from(value), value == assignment.value));
-                }
+                ("EnvironmentFile", false) => patterns.push((PathBuf::from(value), value == assignment.value)),
                 _ => {}
             }
         }
@@ -152,10 +151,6 @@ impl Service {
         }
         expanded + rest
     }
-}
-
-fn is_name_char(c: char) -> bool {
-    c.is_ascii_alphanumeric() || c == '_'
 }
 
 fn is_name(text: &str) -> bool {

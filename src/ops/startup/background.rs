@@ -1,7 +1,7 @@
 //! Watches the startup of a running broker process until it has caught up, and reports each change.
 //!
 //! The dashboard runs this on a thread. A broker has *caught up* when it is unfenced and in the ISR of all its
-//! partitions. Its *incarnation* id tells this run's registration in the metadata log from that of an earlier run.
+//! partitions. Its *incarnation* id distinguishes this run's registration in the metadata log from an earlier one.
 
 use std::io;
 use std::path::Path;
@@ -16,9 +16,7 @@ use super::setup::{
 use crate::host::Host;
 use crate::host::ports::{client_ports, serving_ports};
 use crate::observe::server_log::{LogSource, StartupEnd, StartupPhase};
-use crate::observe::{
-    CatchUp, LogOrigin, PollInterval, ProcessIdentity, SETTLE, StartupReport, StartupWatch, is_broker, is_listening,
-};
+use crate::observe::{CatchUp, LogOrigin, ProcessIdentity, SETTLE, StartupReport, StartupWatch, is_broker, is_listening};
 use crate::ops::Context;
 use crate::ops::clock::now;
 use crate::terms::Timestamp;
@@ -59,10 +57,6 @@ pub(crate) struct BackgroundWatch<'a> {
 
 impl BackgroundWatch<'_> {
     /// Blocks until the startup has ended. Emits nothing for a broker that is already up and in sync.
-    ///
-    /// # Errors
-    ///
-    /// The server log cannot be read.
     pub(crate) fn run(&self) -> io::Result<()> {
         let mut catch_up = CatchUpWatch::find(self.host);
         let Some(mut watch) = self.start(catch_up.as_mut()) else {
@@ -71,10 +65,9 @@ impl BackgroundWatch<'_> {
         // With a server log, the log dirs are listed only once the broker turns out to be starting.
         let mut is_listed = watch.no_log().is_some();
         let mut last: Option<StartupReport> = None;
-        let mut first_pass = FirstPassWatch::start(self.context, &self.host.candidate);
-        let mut interval = PollInterval::default();
+        let first_pass = FirstPassWatch::start(self.context, &self.host.candidate);
         while !self.is_stopped() {
-            let timeout = interval.keep(&watch, POLL_INTERVAL);
+            let timeout = watch.wait_for_poll(POLL_INTERVAL);
             let Some(mut report) = watch.poll(now(), timeout)? else {
                 continue;
             };
@@ -128,14 +121,8 @@ impl BackgroundWatch<'_> {
             }
             dirs = Some(dirs_to_load(self.context, self.host).ok()?);
         }
-        let setup = WatchSetup {
-            process: Some(self.process),
-            log,
-            origin: LogOrigin::Own,
-            dirs,
-            ports,
-            agents: metrics_agents(self.process),
-        };
+        let agents = metrics_agents(self.process);
+        let setup = WatchSetup { process: Some(self.process), log, origin: LogOrigin::Own, dirs, ports, agents };
         let mut watch = start_watch(setup).ok()?;
         watch.follow_process_log();
         watch.strays = stray_filter(self.host);

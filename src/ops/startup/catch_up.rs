@@ -8,10 +8,8 @@ use crate::host::Host;
 use crate::metadata::MetadataImage;
 use crate::observe::CatchUp;
 use crate::ops::metadata::follower::MetadataFollower;
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::terms::Timestamp;
-
-/// The directory of the metadata log.
-const METADATA: &str = "__cluster_metadata-0";
 
 /// Follows the metadata log of a broker.
 #[derive(Debug)]
@@ -45,7 +43,7 @@ impl CatchUpWatch {
 /// Returns the directory of the node's metadata log, if its disk answers.
 pub(crate) fn metadata_dir(host: &Host) -> Option<PathBuf> {
     let own = host.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
-    own.chain(&host.log_dirs).map(|dir| dir.join(METADATA)).find(|dir| crate::disk::is_answering_dir(dir))
+    own.chain(&host.log_dirs).map(|dir| dir.join(METADATA_LOG_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 
 /// Counts the partitions of `broker` and those whose ISR lacks it. Its fencing is known only once it has registered
@@ -65,12 +63,9 @@ pub(crate) fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&
                 continue;
             }
             seen.partitions += 1;
-            if partition.isr.contains(&broker) {
-                continue;
-            }
-            seen.not_in_sync += 1;
-            if seen.first.is_none() {
-                seen.first = Some(format!("{topic}-{number}"));
+            if !partition.isr.contains(&broker) {
+                seen.not_in_sync += 1;
+                seen.first.get_or_insert_with(|| format!("{topic}-{number}"));
             }
         }
     }

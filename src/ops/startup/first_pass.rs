@@ -5,33 +5,28 @@
 //! `krescue watch` and the dashboard show the forecast. The `candidate` is the configuration of the watched broker.
 
 use std::collections::BTreeMap;
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, OnceLock};
 
-use crate::host::HostAccess;
-use crate::host::{BrokerCandidate, Host};
+use crate::host::{BrokerCandidate, Host, HostAccess};
 use crate::observe::FirstPass;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
+use crate::ops::{Context, OpError, clock};
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::terms::{CommandLine, Order};
 
-use crate::ops::{Context, OpError, clock};
-
-/// The forecast, or the channel that will deliver it.
+/// The forecast, once its thread has made it.
 #[derive(Debug)]
-pub(crate) struct FirstPassWatch {
-    found: Option<Receiver<Option<FirstPass>>>,
-    last: Option<FirstPass>,
-}
+pub(crate) struct FirstPassWatch(Arc<OnceLock<FirstPass>>);
 
 impl FirstPassWatch {
     /// Starts the forecast for `candidate`. It reads file names, sizes, indexes and the metadata log.
     pub(crate) fn start(context: &Context, candidate: &BrokerCandidate) -> Self {
-        let (sender, found) = channel();
+        let forecast = Arc::new(OnceLock::new());
+        let watch = Self(Arc::clone(&forecast));
         let context = context.clone();
         let candidate = candidate.clone();
         std::thread::spawn(move || {
-            let forecast = forecast_first_pass(&context, candidate);
-            if let Ok(pass) = &forecast {
+            if let Ok(pass) = forecast_first_pass(&context, candidate) {
                 tracing::debug!(
                     target: "startup",
                     segments = pass.segments,
@@ -40,6 +35,7 @@ impl FirstPassWatch {
                     unknown_topics = pass.unknown_topics.len(),
                     "Forecast the first retention pass."
                 );
+                let _ = forecast.set(pass);
             } else {
                 // The error is not logged, because it may quote a broker setting.
                 tracing::warn!(
@@ -48,18 +44,13 @@ impl FirstPassWatch {
                     CommandLine::segments()
                 );
             }
-            // The receiver is gone once the startup has ended.
-            let _ = sender.send(forecast.ok());
         });
-        Self { found: Some(found), last: None }
+        watch
     }
 
     /// Returns the forecast; `None` until it is ready, or if it failed.
-    pub(crate) fn poll(&mut self) -> Option<FirstPass> {
-        if let Some(found) = self.found.as_ref().and_then(|found| found.try_recv().ok()) {
-            (self.last, self.found) = (found, None);
-        }
-        self.last.clone()
+    pub(crate) fn poll(&self) -> Option<FirstPass> {
+        self.0.get().cloned()
     }
 }
 

@@ -5,9 +5,8 @@
 //! files are checked, because Kafka's error often does not name the file.
 //!
 //! A log is *ours* if it belongs to this host's broker, and *foreign* if it is no Kafka server log at all.
-//! `watch.boot()` is the newest startup in the log, and the `candidate` is the configuration of the local broker.
+//! `watch.startup()` is the newest startup in the log, and the `candidate` is the configuration of the local broker.
 
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
@@ -29,11 +28,12 @@ use crate::check::verdict::{Label, Urgency};
 use crate::host::ports::client_ports;
 use crate::host::{BrokerCandidate, Host, HostAccess, HostBrokerState, Network, broker_state_of};
 use crate::log::Severity;
+use crate::observe::process::file_identity;
 use crate::observe::server_log::{
     ErrorCauseKind, LineTime, LogSource, LoggedProblem, LoggedStartup, StartupEnd, StartupPhase, announces_exit,
 };
 use crate::observe::{
-    CatchUp, KernelKill, LogOrigin, MetricsAgent, PollInterval, ProcessIdentity, SETTLE, StartupHistory, StartupReport,
+    CatchUp, KernelKill, LogOrigin, MetricsAgent, ProcessIdentity, SETTLE, StartupHistory, StartupReport,
     StartupWatch, log_file_of,
 };
 use crate::ops::check::{StartupChecker, check_rules};
@@ -68,15 +68,10 @@ const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How to watch a broker whose server log is not a local file.
 pub(crate) fn pipe_hint() -> String {
-    format!(
-        "Pipe the server log in: `journalctl -fu UNIT | {}` or \
-     `kubectl logs -f POD | {}`.",
-        CommandLine::watch().log("-"),
-        CommandLine::watch().log("-")
-    )
+    let watch = CommandLine::watch().log("-");
+    format!("Pipe the server log in: `journalctl -fu UNIT | {watch}` or `kubectl logs -f POD | {watch}`.")
 }
 
-/// The inputs and options of a watch.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct WatchRequest<'a> {
     /// The server log, or `-` for standard input. Without it, the broker's process is awaited and its log is used.
@@ -88,18 +83,15 @@ pub(crate) struct WatchRequest<'a> {
     pub(crate) until_in_sync: bool,
 }
 
-/// An event of a running watch.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Update<'a> {
     /// The broker is stopped, for this reason.
     LastStop(&'a LastStop),
     /// The verdict has changed. Without a `step`, the step is to wait.
-    Verdict {
-        text: &'a str,
-        step: Option<&'a str>,
-    },
+    Verdict { text: &'a str, step: Option<&'a str> },
     /// An offline recovery would read about this many bytes, if it could skip any.
     OfflineReads(Option<u64>),
+    /// The broker has no process yet.
     WaitingForProcess,
     /// The server log has no line about this startup yet.
     WaitingForLog,
@@ -170,18 +162,8 @@ pub(crate) fn follow_startup(
         Some(host) if !was_up => client_ports(&host.candidate.broker),
         _ => Vec::new(),
     };
-    let watch = start_watch(WatchSetup {
-        process,
-        log,
-        origin,
-        dirs,
-        ports,
-        agents: match agent {
-            Some(agent) => vec![agent],
-            None => process.map_or_default(metrics_agents),
-        },
-    });
-    let mut watch = watch.map_err(cannot_watch)?;
+    let agents = agent.map_or_else(|| process.map_or_default(metrics_agents), |agent| vec![agent]);
+    let mut watch = start_watch(WatchSetup { process, log, origin, dirs, ports, agents }).map_err(cannot_watch)?;
     watch.strays = host.and_then(stray_filter);
     if request.log.is_none() {
         watch.follow_process_log();
@@ -199,7 +181,6 @@ pub(crate) fn follow_startup(
         until_in_sync: request.until_in_sync,
         watch,
         log_name,
-        interval: PollInterval::default(),
         listener,
         recorder: recorder.transpose()?,
         catch_up: host.and_then(CatchUpWatch::find),
@@ -287,7 +268,6 @@ fn begin_recording(context: &Context, file: &Path, broker: Option<&WatchedBroker
     Ok(recorder)
 }
 
-/// The state of a running watch.
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 struct StartupFollower<'a, 'l> {
     context: &'a Context,
@@ -302,7 +282,6 @@ struct StartupFollower<'a, 'l> {
     /// What an error calls the log.
     log_name: String,
     verdict: VerdictWatch,
-    interval: PollInterval,
     listener: Listener<'l>,
     recorder: Option<Recorder>,
     catch_up: Option<CatchUpWatch>,
@@ -346,14 +325,11 @@ impl StartupFollower<'_, '_> {
                 && self.is_open_pipe();
             // A startup that hangs never logs an end.
             let hang = self.watch.startup().and_then(LoggedStartup::hang);
-            let ended = report
-                .end
-                .clone()
-                .or(hang.map(|cause| StartupEnd::Died { cause }))
-                .filter(|end| *end == StartupEnd::Up || !may_be_old);
+            let ended = report.end.clone().or(hang.map(|cause| StartupEnd::Died { cause }));
+            let ended = ended.filter(|end| *end == StartupEnd::Up || !may_be_old);
             let is_ours = self.watch.is_ours();
             if is_ours {
-                report.first_pass = self.first_pass.as_mut().and_then(FirstPassWatch::poll);
+                report.first_pass = self.first_pass.as_ref().and_then(FirstPassWatch::poll);
             }
             if is_ours && report.phase > StartupPhase::Loading && (is_due || ended.is_some()) {
                 report.catch_up = self.poll_metadata();
@@ -379,7 +355,7 @@ impl StartupFollower<'_, '_> {
     }
 
     fn poll(&mut self, interval: Duration) -> Result<Option<StartupReport>, OpError> {
-        let timeout = self.interval.keep(&self.watch, interval);
+        let timeout = self.watch.wait_for_poll(interval);
         let report = self.watch.poll(clock::now(), timeout);
         report.map_err(|error| cannot_read(&self.log_name, &error))
     }
@@ -452,10 +428,9 @@ impl StartupFollower<'_, '_> {
     fn settle(&mut self) -> Result<AfterStart, OpError> {
         let begin = Instant::now();
         let had_process = self.watch.has_process();
-        while self.watch.may_grow() {
-            let Some(left) = SETTLE.checked_sub(begin.elapsed()) else {
-                break;
-            };
+        while self.watch.may_grow()
+            && let Some(left) = SETTLE.checked_sub(begin.elapsed())
+        {
             self.poll_after_end(left.min(POLL_INTERVAL))?;
         }
         let has_exited = had_process && self.watch.has_process() && !self.watch.is_running();
@@ -588,12 +563,9 @@ impl StartupFollower<'_, '_> {
                 after,
                 AfterStart::Nothing | AfterStart::SyncUnknown | AfterStart::LogEnded | AfterStart::Serving
             );
+        let has_logged_end = !has_no_end && self.watch.no_log().is_none();
         let outcome = StartupOutcome {
-            logged_at: if has_no_end || self.watch.no_log().is_some() {
-                None
-            } else {
-                startup.and_then(LoggedStartup::ended_at)
-            },
+            logged_at: if has_logged_end { startup.and_then(LoggedStartup::ended_at) } else { None },
             end,
             after,
             evidence: self.evidence(),
@@ -610,11 +582,11 @@ impl StartupFollower<'_, '_> {
     /// Returns what became of a broker that has started. `seen` is what the watch saw itself.
     fn after_start(&self, startup: &LoggedStartup, seen: AfterStart) -> AfterStart {
         let is_unseen = !self.watch.has_process() && seen == AfterStart::Nothing;
-        match (startup.fatal_error(), startup.signal()) {
+        match (startup.fatal_error(), &startup.signal) {
             (Some(cause), _) => AfterStart::Died { cause },
-            // Whoever waits for the replicas must not be told that they are in sync.
+            // Whoever waits for the replicas must not conclude that they are in sync.
             (None, Some(_)) if self.until_in_sync => AfterStart::Exited,
-            (None, Some((_, signal))) => AfterStart::Stopped { signal: signal.to_owned() },
+            (None, Some((_, signal))) => AfterStart::Stopped { signal: signal.clone() },
             _ if is_unseen && (self.saw_locks_released || !self.watch.may_grow()) => AfterStart::LogEnded,
             _ => seen,
         }
@@ -682,8 +654,7 @@ impl WatchedBroker {
 
     /// Runs the preflight rules, if the broker is stopped.
     fn check_if_stopped(&self) -> Option<HostReport> {
-        let host = Some(&self.host).filter(|host| host.broker_state.is_down())?;
-        Some(check_rules(&host.refreshed()))
+        self.host.broker_state.is_down().then(|| check_rules(&self.host.refreshed()))
     }
 
     /// Returns the facts that a recording starts with.
@@ -695,12 +666,8 @@ impl WatchedBroker {
 
     /// Checks whether `path` is the file that the process logs to.
     fn logs_to(&self, path: &Path) -> bool {
-        let identity = |path: &Path| {
-            let meta = std::fs::metadata(path).ok()?;
-            Some((meta.dev(), meta.ino()))
-        };
         let own = self.process.and_then(|process| log_file_of(Path::new(PROC), process.pid).ok()?);
-        own.is_some_and(|own| identity(&own).is_some() && identity(&own) == identity(path))
+        own.and_then(|own| file_identity(&own)).is_some_and(|own| file_identity(path) == Some(own))
     }
 }
 
@@ -723,19 +690,14 @@ impl VerdictWatch {
     /// Begins to check the broker's process, unless it is the one that is checked already.
     fn attach(&mut self, context: &Context, host: &Host) {
         let pid = starting_process(host).ok().map(|process| process.pid);
-        if std::mem::replace(&mut self.pid, pid) != pid {
-            self.checker = pid.map(|_| {
-                let (sender, checks) = mpsc::channel();
-                (
-                    StartupChecker::start(context, host, None, move |check| {
-                        drop(sender.send(check));
-                    }),
-                    checks,
-                )
-            });
-            self.check =
-                self.checker.as_ref().and_then(|(_, receiver)| receiver.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
+        if std::mem::replace(&mut self.pid, pid) == pid {
+            return;
         }
+        self.checker = pid.map(|_| {
+            let (sender, checks) = mpsc::channel();
+            (StartupChecker::start(context, host, None, move |check| drop(sender.send(check))), checks)
+        });
+        self.check = self.checker.as_ref().and_then(|(_, checks)| checks.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
     }
 
     /// Reports the verdict if it has changed. The first one is shown only if it is urgent or two startups have failed,
@@ -761,10 +723,8 @@ impl VerdictWatch {
             Some(report) if report.end.is_none() => {
                 let now = report.at;
                 let watched_since = *self.watched_since.get_or_insert(report.at);
-                (
-                    ProcessPhase::Running,
-                    Some(OngoingStartup { report, history: &self.history, problems: &[], watched_since, now }),
-                )
+                let startup = OngoingStartup { report, history: &self.history, problems: &[], watched_since, now };
+                (ProcessPhase::Running, Some(startup))
             }
             None if check.is_some() => (ProcessPhase::Launching, None),
             _ => return Ok(()),
@@ -806,11 +766,11 @@ fn is_fragment(startup: &LoggedStartup) -> bool {
 
 /// Returns the fatal preflight problems of `candidate`, if `startup` is a startup of that broker.
 fn causes_in_files(context: &Context, candidate: &BrokerCandidate, startup: &LoggedStartup) -> Vec<Problem> {
-    let is_same_broker = names_a_log_dir(startup, &candidate.broker.log_dirs.value);
-    let host = is_same_broker.then(|| {
-        Host::open_in_any_state(context, candidate.clone(), HostAccess::PREFLIGHT.limited_to(Network::Offline))
-    });
-    let Some(Ok(host)) = host else {
+    if !names_a_log_dir(startup, &candidate.broker.log_dirs.value) {
+        return Vec::new();
+    }
+    let access = HostAccess::PREFLIGHT.limited_to(Network::Offline);
+    let Ok(host) = Host::open_in_any_state(context, candidate.clone(), access) else {
         return Vec::new();
     };
     let mut found = startup_problems(&host, &host.startup());

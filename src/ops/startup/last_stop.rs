@@ -250,11 +250,12 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
                     && matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
             };
             let volumes = SpaceNeed::of(facts);
-            let is_full = volumes.iter().any(|volume| is_still_full(host, volume, since));
+            let is_cleaned = |volume: &SpaceNeed| has_cleanup_since(host, volume, since);
+            let is_full = volumes.iter().any(|volume| unmet_threshold(volume).is_some() && !is_cleaned(volume));
             // Some errors of a full volume name neither the volume nor the lack of space. A cleanup since then shows both.
             let is_unnamed = paths.is_empty() && has_space_for_logs(host);
             let is_ours = kind == ErrorCauseKind::Volume && (named().next().is_some() || is_unnamed)
-                || volumes.iter().any(|volume| has_cleanup_since(host, volume, since));
+                || volumes.iter().any(is_cleaned);
             is_ours && !is_full && !problems.iter().any(is_short)
         }
         // The rules miss some causes, such as an ACL, so their silence counts only after a change.
@@ -280,11 +281,6 @@ pub(crate) fn need_after_failures(host: &Host, volume: &SpaceNeed) -> Option<u64
     let needed = unmet_threshold(volume)?;
     let failed_at = last_logged_run(host).ok()??.0.out_of_space_at?;
     (!has_cleanup_since(host, volume, failed_at)).then_some(needed)
-}
-
-/// Checks whether nothing has freed `volume` since it was full at `since`.
-fn is_still_full(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
-    unmet_threshold(volume).is_some() && !has_cleanup_since(host, volume, since)
 }
 
 /// Checks whether the volumes of the server logs have room. Apart from its log dirs, Kafka fills only those.

@@ -10,12 +10,13 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use super::background::broker_process;
 use super::setup::{PROC, WatchSetup, loaded_dirs, open_server_log, start_watch, stray_filter};
 use crate::host::launch::log_of_process;
 use crate::host::ports::{client_ports, serving_ports};
 use crate::host::{Host, HostBrokerState};
 use crate::observe::server_log::{LineTime, ServerLogReader, StartupEvent};
-use crate::observe::{LogOrigin, PollInterval, ProcessIdentity, StartupReport, is_broker, is_listening};
+use crate::observe::{LogOrigin, ProcessIdentity, StartupReport, is_listening};
 use crate::ops::{clock, simulation};
 use crate::plan::RecoveryPlan;
 
@@ -52,15 +53,13 @@ impl StartupProbe {
 
 /// Returns the broker's process while it has not opened a client port, and else what is known without a sample.
 pub(crate) fn starting_process(host: &Host) -> Result<ProcessIdentity, StartupProbe> {
-    let proc = Path::new(PROC);
-    let pid = match &host.broker_state {
-        HostBrokerState::Down => return Err(StartupProbe::NotStarting),
-        broker_state => broker_state.pid().filter(|pid| is_broker(proc, *pid)),
-    };
-    let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid)).ok_or(StartupProbe::Unknown)?;
+    if host.broker_state.is_down() {
+        return Err(StartupProbe::NotStarting);
+    }
+    let process = broker_process(host.broker_state.pid()).ok_or(StartupProbe::Unknown)?;
     // Do not read the server log of a broker that is up, because it may be long.
     let ports = serving_ports(&host.candidate.broker);
-    if !ports.is_empty() && is_listening(proc, process.pid, &ports) {
+    if !ports.is_empty() && is_listening(Path::new(PROC), process.pid, &ports) {
         return Err(StartupProbe::NotStarting);
     }
     // A dedicated controller loads no partitions, so its startup has no progress.
@@ -78,13 +77,12 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
         Ok(process) => process,
         Err(known) => return known,
     };
-    let ports = client_ports(&host.candidate.broker);
     let Ok(mut watch) = start_watch(WatchSetup {
         process: Some(process),
         log: open_server_log(process),
         origin: LogOrigin::Own,
         dirs: Some(loaded_dirs(plan, &host.launch)),
-        ports,
+        ports: client_ports(&host.candidate.broker),
         agents: vec![],
     }) else {
         return StartupProbe::Unknown;
@@ -92,9 +90,8 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
     watch.strays = stray_filter(host);
     let begin = Instant::now();
     let mut last: Option<StartupReport> = None;
-    let mut interval = PollInterval::default();
     while begin.elapsed() < SAMPLE_TIME {
-        let timeout = interval.keep(&watch, POLL_INTERVAL);
+        let timeout = watch.wait_for_poll(POLL_INTERVAL);
         let Ok(mut report) = watch.poll(clock::now(), timeout) else {
             return StartupProbe::Unknown;
         };

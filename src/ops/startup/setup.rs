@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use super::catch_up::metadata_dir;
 use super::last_stop::last_run;
 use crate::disk::{RealStorage, Storage as _};
-use crate::engine::{Reading, obsolete_strays, read_valid_records, start_plan, topic_id};
+use crate::engine::{obsolete_strays, read_valid_records, start_plan, topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::host::Host;
 use crate::host::last_run::{modified_at, server_logs};
@@ -20,11 +20,11 @@ use crate::metadata::inspection::ReadableRecords;
 use crate::observe::server_log::entries::LogLocation;
 use crate::observe::server_log::{LogSource, StrayFilter};
 use crate::observe::{
-    EventSource, InferenceSources, InferredStartup, LoadedDir, LogBytes, LogOrigin, MetricsAgent, MetricsPoll,
-    ProcessIdentity, SegmentToRecover, StartupSources, StartupWatch, agents_of_process, reads_per_byte,
+    EventSource, InferredStartup, LoadedDir, LogBytes, LogOrigin, MetricsAgent, ProcessIdentity, SegmentToRecover,
+    StartupWatch, agents_of_process, reads_per_byte,
 };
 use crate::ops::{Context, DataOrigin, OpError};
-use crate::plan::{PartitionPlan, RecoveryPlan, StopState};
+use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan, StopState};
 use crate::terms::{Offset, Order};
 
 pub(super) const PROC: &str = "/proc";
@@ -54,7 +54,6 @@ pub(super) enum CannotWatch {
     NoProcess,
 }
 
-/// The inputs of a startup watch.
 pub(super) struct WatchSetup {
     /// The broker's process, if it runs on this host.
     pub(super) process: Option<ProcessIdentity>,
@@ -69,25 +68,16 @@ pub(super) struct WatchSetup {
 
 pub(super) fn start_watch(setup: WatchSetup) -> Result<StartupWatch, CannotWatch> {
     let logs = setup.dirs.as_deref().map(startup_logs);
-    let reported_by = match setup.log {
+    let events = match setup.log {
         Ok(log) => EventSource::Log(Box::new(log)),
         Err(no_log) if setup.ports.is_empty() => return Err(CannotWatch::NoPort(no_log)),
-        Err(no_log) => EventSource::Signs(Box::new(InferredStartup::new(InferenceSources {
-            life: setup.process.ok_or(CannotWatch::NoProcess)?,
-            dirs: setup.dirs.unwrap_or_default(),
-            ports: setup.ports.clone(),
-            no_log: no_log.to_string(),
-        }))),
+        Err(no_log) => {
+            let process = setup.process.ok_or(CannotWatch::NoProcess)?;
+            let dirs = setup.dirs.unwrap_or_default();
+            EventSource::Signs(Box::new(InferredStartup::new(process, dirs, setup.ports.clone(), no_log.to_string())))
+        }
     };
-    let mut watch = StartupWatch::new(StartupSources {
-        process: setup.process,
-        reported_by,
-        logs,
-        origin: setup.origin,
-        metrics: MetricsPoll::start(setup.agents),
-    });
-    watch.watch_ports(setup.ports);
-    Ok(watch)
+    Ok(StartupWatch::new(setup.process, events, logs, setup.origin, setup.ports, setup.agents))
 }
 
 /// Opens the file that `process` logs to.
@@ -104,9 +94,7 @@ pub(super) fn metrics_agents(process: ProcessIdentity) -> Vec<MetricsAgent> {
 
 /// Lists the log dirs by names and sizes, without reading a batch.
 pub(super) fn list_log_dirs(context: &Context, host: &Host) -> Result<RecoveryPlan, OpError> {
-    let mut spec = host.spec(context);
-    spec.reading = Reading::Structure;
-    Ok(start_plan(spec)?.join()?.plan)
+    Ok(start_plan(host.structure_spec(context))?.join()?.plan)
 }
 
 /// Returns what a startup loads from the log dirs.
@@ -157,29 +145,20 @@ fn journal(host: &Host) -> Option<LogLocation> {
 /// Returns the partitions that a startup loads, with the paths that the broker sees. The metadata log is left out,
 /// because Kafka reads it earlier.
 pub(crate) fn loaded_dirs(plan: &RecoveryPlan, launch: &Launch) -> Vec<LoadedDir> {
-    let dirs = plan.log_dirs.iter();
-    dirs.map(|dir| {
+    let loaded = |dir: &LogDirPlan| {
         let path = path_in_container(&launch.as_seen_by_broker(&dir.path));
-        let logs = dir.partitions.iter();
-        let logs = logs.filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
-        LoadedDir {
-            logs: logs
-                .map(|log| LogBytes {
-                    dir: path.clone(),
-                    name: log.dir_name.clone(),
-                    segments: segments(log),
-                    reads_per_byte: read_ratio(log),
-                })
-                .collect(),
-            path,
-            here: dir.path.clone(),
-            is_clean: dir.stop == StopState::Clean,
-        }
-    })
-    .collect()
+        let logs = dir.partitions.iter().filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
+        let logs = logs.map(|log| LogBytes {
+            dir: path.clone(),
+            name: log.dir_name.clone(),
+            segments: segments(log),
+            reads_per_byte: read_ratio(log),
+        });
+        LoadedDir { logs: logs.collect(), path, here: dir.path.clone(), is_clean: dir.stop == StopState::Clean }
+    };
+    plan.log_dirs.iter().map(loaded).collect()
 }
 
-/// Returns the partitions of all log dirs.
 pub(crate) fn startup_logs(dirs: &[LoadedDir]) -> Vec<LogBytes> {
     dirs.iter().flat_map(|dir| dir.logs.iter().cloned()).collect()
 }
@@ -191,10 +170,7 @@ fn segments(log: &PartitionPlan) -> Vec<SegmentToRecover> {
         .map(|segment| SegmentToRecover {
             base_offset: segment.base_offset,
             bytes: segment.bytes,
-            passes: match index_len(log, segment.base_offset.0) {
-                None if segment.bytes > 0 => 2,
-                _ => 1,
-            },
+            passes: if segment.bytes > 0 && index_len(log, segment.base_offset).is_none() { 2 } else { 1 },
         })
         .collect();
     read.order_by_key(|segment| segment.base_offset);
@@ -202,8 +178,8 @@ fn segments(log: &PartitionPlan) -> Vec<SegmentToRecover> {
 }
 
 /// Returns the length of the index of a segment; `None` if it is missing.
-fn index_len(log: &PartitionPlan, base_offset: i64) -> Option<u64> {
-    let name = format!("{base_offset:020}.index");
+fn index_len(log: &PartitionPlan, base_offset: Offset) -> Option<u64> {
+    let name = segment_file_name(base_offset, FileKind::Index);
     let stamp = log.stamps.iter().find(|stamp| stamp.name == name)?;
     Some(stamp.len)
 }
@@ -211,18 +187,17 @@ fn index_len(log: &PartitionPlan, base_offset: i64) -> Option<u64> {
 /// Estimates the bytes that Kafka reads per byte of a segment. It uses the closed segments: their indexes are trimmed,
 /// and the next segment's name gives their number of records.
 fn read_ratio(log: &PartitionPlan) -> Option<f64> {
-    let mut sums = (0_u64, 0_u64, 0_u64);
-    for pair in log.segments.windows(2) {
-        let [segment, next] = pair else { continue };
-        let Some(len) = index_len(log, segment.base_offset.0).filter(|len| *len < UNTRIMMED) else {
-            continue;
-        };
-        let records = next.base_offset.0.saturating_sub(segment.base_offset.0);
-        sums.0 += segment.bytes;
-        sums.1 += u64::try_from(records).unwrap_or(0);
-        sums.2 += len / INDEX_ENTRY_LEN;
+    let mut bytes = 0;
+    let mut records = 0;
+    let mut index_entries = 0;
+    for [segment, next] in log.segments.array_windows() {
+        if let Some(len) = index_len(log, segment.base_offset).filter(|len| *len < UNTRIMMED) {
+            bytes += segment.bytes;
+            records += u64::try_from(next.base_offset.0.saturating_sub(segment.base_offset.0)).unwrap_or(0);
+            index_entries += len / INDEX_ENTRY_LEN;
+        }
     }
-    reads_per_byte(sums.0, sums.1, sums.2)
+    reads_per_byte(bytes, records, index_entries)
 }
 
 /// Removes the `/proc/PID/root` prefix from a path inside a container.

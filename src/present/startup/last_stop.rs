@@ -57,7 +57,9 @@ impl LastStop {
         };
         let earlier = run.earlier_error.as_ref().and(run.error());
         let earlier = earlier.map(|error| sentence(&format!("the run before it failed: {}", root_of(error))));
-        let more = [repeats(run), earlier, evidence(now, zone)].into_iter().flatten();
+        let failed = run.failed_startups;
+        let repeats = (failed > 1).then(|| format!("{failed} startups in a row did not finish."));
+        let more = [repeats, earlier, evidence(now, zone)].into_iter().flatten();
         let more = more.fold(String::new(), |text, more| format!("{text} {more}"));
         let text = format!("{}{more}", sentence(&whole));
         let may_remain = matches!(now, CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_));
@@ -185,11 +187,6 @@ fn innermost_exception(error: &str) -> Option<&str> {
     let suffix = error.rfind("Exception:").max(error.rfind("Error:"))?;
     let exception = error.get(error.get(..suffix)?.rfind(['.', ' ']).map_or(0, |at| at + 1)..)?;
     exception.get(..exception.find(". ").unwrap_or(exception.len()))
-}
-
-fn repeats(run: &LastRun) -> Option<String> {
-    let count = run.failed_startups;
-    (count > 1).then(|| format!("{count} startups in a row did not finish."))
 }
 
 fn evidence(now: &CauseNow, zone: &TimeZone) -> Option<String> {

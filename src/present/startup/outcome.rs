@@ -14,15 +14,12 @@ pub(crate) enum AfterStart {
     /// Nothing went wrong, or the broker did not start.
     Nothing,
     /// The broker logged a fatal error.
-    Died {
-        cause: String,
-    },
+    Died { cause: String },
     /// This signal began its shutdown.
-    Stopped {
-        signal: String,
-    },
+    Stopped { signal: String },
     /// The log has ended, so the broker may be up or not.
     LogEnded,
+    /// The process is gone.
     Exited,
     /// The metadata log does not show whether the partitions are in sync.
     SyncUnknown,
@@ -105,9 +102,7 @@ impl StartupOutcome {
             }
             AfterStart::Serving => "this is the log of a running broker".to_owned(),
             AfterStart::Died { cause } => format!("the broker started and then died: {cause}"),
-            AfterStart::Stopped { signal } => {
-                format!("the broker started, and {signal} stopped it later")
-            }
+            AfterStart::Stopped { signal } => format!("the broker started, and {signal} stopped it later"),
             AfterStart::LogEnded => {
                 "the broker started, and the log does not show whether it is still running".to_owned()
             }

@@ -36,7 +36,6 @@ pub struct TroubleText {
 }
 
 impl TroubleText {
-    /// Describes `trouble`.
     pub fn of(trouble: &LoggedProblem) -> Self {
         let mut described = Self::of_event(&trouble.event);
         if let Some(bytes) = trouble.cut_bytes {
@@ -56,67 +55,41 @@ impl TroubleText {
     fn of_event(event: &StartupEvent) -> Self {
         let described = |code, text: String, next| Self { code, dir: None, partition: None, text, next };
         match event {
-            StartupEvent::Cut {
-                log,
-                dir,
-                base_offset,
-                offset,
-            } => described(
-                "cut",
-                format!("Kafka truncates segment {base_offset} at offset {offset}"),
-                "",
-            )
-            .at(dir, log),
-            StartupEvent::InvalidMessages { file, position } => described(
-                "invalid_batch",
-                format!("{file} is invalid starting at byte {}", count(position.0)),
-                "",
-            ),
-            StartupEvent::EmptyTried {
-                log,
-                dir,
-                base_offset,
-            } => described(
-                "segment_empty_tried",
-                format!(
-                    "Kafka tries to empty segment {base_offset}: its offsets are out of order or, since Kafka 4.0, its recovery hit an I/O error"
-                ),
-                "",
-            )
-            .at(dir, log),
-            StartupEvent::Emptied {
-                log,
-                dir,
-                base_offset,
-            } => described(
-                "segment_emptied",
-                format!("Kafka emptied segment {base_offset}"),
-                KEEP_RECORDS,
-            )
-            .at(dir, log),
+            StartupEvent::Cut { log, dir, base_offset, offset } => {
+                described("cut", format!("Kafka truncates segment {base_offset} at offset {offset}"), "").at(dir, log)
+            }
+            StartupEvent::InvalidMessages { file, position } => {
+                described("invalid_batch", format!("{file} is invalid starting at byte {}", count(position.0)), "")
+            }
+            StartupEvent::EmptyTried { log, dir, base_offset } => {
+                let what = format!(
+                    "Kafka tries to empty segment {base_offset}: its offsets are out of order or, since Kafka 4.0, its \
+                     recovery hit an I/O error"
+                );
+                described("segment_empty_tried", what, "").at(dir, log)
+            }
+            StartupEvent::Emptied { log, dir, base_offset } => {
+                described("segment_emptied", format!("Kafka emptied segment {base_offset}"), KEEP_RECORDS).at(dir, log)
+            }
             StartupEvent::SegmentsDeleted { log, dir, segments } => {
                 let bytes = segments.iter().map(|segment| segment.bytes).sum();
                 let count = plural(segments.len() as u64, "segment", "segments");
                 let what = format!("Kafka deletes {count} after the truncation point, {}", text::bytes(bytes));
                 described("segments_deleted", what, KEEP_RECORDS).at(dir, log)
             }
-            StartupEvent::AllDeleted {
-                log,
-                dir,
-                log_end_offset,
-                log_start_offset,
-            } => described(
-                "all_deleted",
-                format!("Kafka deletes all segments: the log end offset {log_end_offset} is below the log start offset {log_start_offset}"),
-                KEEP_RECORDS,
-            )
-            .at(dir, log),
-            StartupEvent::Stray { from, to } => described(
-                "stray",
-                format!("{from} is not assigned to this broker, so Kafka renamed it to {to}"),
-                "unless the topic was deleted or reassigned, stop the broker and run krescue metadata check",
-            )
-            .in_dir(from),
+            StartupEvent::AllDeleted { log, dir, log_end_offset, log_start_offset } => {
+                let what = format!(
+                    "Kafka deletes all segments: the log end offset {log_end_offset} is below the log start offset \
+                     {log_start_offset}"
+                );
+                described("all_deleted", what, KEEP_RECORDS).at(dir, log)
+            }
+            StartupEvent::Stray { from, to } => {
+                let what = format!("{from} is not assigned to this broker, so Kafka renamed it to {to}");
+                let next = "unless the topic was deleted or reassigned, stop the broker and run krescue metadata check";
+                let (dir, log) = from.rsplit_once('/').unwrap_or_default();
+                described("stray", what, next).at(dir, log)
+            }
             StartupEvent::DirOffline { dir } => {
                 let what = format!("the broker took {dir} offline and serves none of its partitions");
                 described("dir_offline", what, REPAIR_LOG_DIR).at(dir, "")
@@ -146,14 +119,6 @@ impl TroubleText {
         }
     }
 
-    /// Sets the log dir and the partition dir from a path.
-    fn in_dir(self, path: &str) -> Self {
-        match path.rsplit_once('/') {
-            Some((dir, log)) => self.at(dir, log),
-            None => self,
-        }
-    }
-
     fn at(mut self, dir: &str, log: &str) -> Self {
         let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         self.dir = some(dir);
@@ -180,20 +145,15 @@ pub(crate) fn ended(end: &StartupEnd) -> String {
 
 /// Describes how a startup ended, including a kill by the kernel.
 pub(crate) fn ended_by(end: &StartupEnd, kernel: Option<&KernelKill>) -> String {
-    match kernel {
-        Some(kill) => {
-            let limit = if kill.by_cgroup {
-                "its cgroup's memory limit was reached. Raise it, or lower the heap (KAFKA_HEAP_OPTS)"
-            } else {
-                "the host's memory was full. Free some, or lower the heap (KAFKA_HEAP_OPTS)"
-            };
-            format!(
-                "the kernel killed process {} for memory: {limit}. The next startup repeats the whole recovery",
-                kill.pid
-            )
-        }
-        None => ended(end),
-    }
+    let Some(kill) = kernel else {
+        return ended(end);
+    };
+    let limit = if kill.by_cgroup {
+        "its cgroup's memory limit was reached. Raise it, or lower the heap (KAFKA_HEAP_OPTS)"
+    } else {
+        "the host's memory was full. Free some, or lower the heap (KAFKA_HEAP_OPTS)"
+    };
+    format!("the kernel killed process {} for memory: {limit}. The next startup repeats the whole recovery", kill.pid)
 }
 
 /// Describes how far a broker has caught up, and the age of that information.
@@ -275,14 +235,12 @@ pub(crate) fn end(left: TimeEstimate, at: Timestamp, zone: &TimeZone) -> String 
 
 /// Returns an estimate with its range: `18 min (15 min to 24 min)`.
 pub(crate) fn spread(left: TimeEstimate) -> String {
-    let of = |ms: i64| text::duration(u64::try_from(ms).unwrap_or(0).div_ceil(1000));
-    let min = of(left.least_ms);
-    let likely = of(left.likely_ms);
-    let max = of(left.most_ms);
-    if min == max {
-        return likely;
-    }
-    format!("{likely} ({min} to {max})")
+    let [min, likely, max] = [left.least_ms, left.likely_ms, left.most_ms].map(rounded_up);
+    if min == max { likely } else { format!("{likely} ({min} to {max})") }
+}
+
+fn rounded_up(ms: i64) -> String {
+    text::duration(u64::try_from(ms).unwrap_or(0).div_ceil(1000))
 }
 
 /// Returns each source of progress, such as the server log, with the numbers it provides, its problem and its file
@@ -349,13 +307,9 @@ pub(crate) fn activity(report: &StartupReport) -> String {
         (StartupPhase::Loading, _) if all == 0 => "loading partitions".to_owned(),
         (StartupPhase::Loading, _) => format!("loading {partitions}"),
         (StartupPhase::CatchingUp, None) => format!("catching up with the cluster metadata{loaded}"),
-        (StartupPhase::CatchingUp, Some(seen)) => {
-            format!("catching up: {}", catch_up(seen, report.at))
-        }
+        (StartupPhase::CatchingUp, Some(seen)) => format!("catching up: {}", catch_up(seen, report.at)),
         (StartupPhase::Opening, _) => format!("getting ready for clients{loaded}"),
-        (StartupPhase::Ended, _) if report.end != Some(StartupEnd::Up) => {
-            format!("startup ended{loaded}")
-        }
+        (StartupPhase::Ended, _) if report.end != Some(StartupEnd::Up) => format!("startup ended{loaded}"),
         (StartupPhase::Ended, None) => format!("started{loaded}"),
         (StartupPhase::Ended, Some(seen)) => format!("started: {}", catch_up(seen, report.at)),
     }
@@ -375,10 +329,7 @@ pub(crate) fn figures(report: &StartupReport) -> Vec<String> {
     }
     let percent = fraction(report).and_then(|(done, total)| text::percent(done, total));
     let progress = report.progress.filter(|progress| progress.bytes_total > 0);
-    let left = progress.and_then(|progress| progress.left).map(|left| {
-        let seconds = u64::try_from(left.likely_ms).unwrap_or(0).div_ceil(1000);
-        format!("{} left", text::duration(seconds))
-    });
+    let left = progress.and_then(|progress| progress.left).map(|left| format!("{} left", rounded_up(left.likely_ms)));
     let figures = [
         percent.map(|percent| format!("{percent}%")),
         progress.and_then(|progress| progress.bytes_per_s).map(text::rate),

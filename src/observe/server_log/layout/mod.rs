@@ -59,9 +59,13 @@ struct Lines {
 }
 
 impl Splitter {
-    /// Sets the Unix time in ms that dates a layout which has only the time of day.
-    pub(super) fn written_around(&mut self, ms: i64) {
-        self.lines.unwrapper.previous = Some(LineTime(ms - time::DAY_MS / 2));
+    /// Returns a splitter for a log that was last written at the Unix time `ms`, or else now. That dates a layout which
+    /// has only the time of day.
+    pub(super) fn written_around(ms: Option<i64>) -> Self {
+        let ms = ms.unwrap_or_else(|| jiff::Timestamp::now().as_millisecond());
+        let mut splitter = Self::default();
+        splitter.lines.unwrapper.previous = Some(LineTime(ms - time::DAY_MS / 2));
+        splitter
     }
 
     /// Consumes the next bytes and passes each entry in them to `sink`.
