@@ -1,13 +1,11 @@
 //! Reads the log cleaner's state from the broker's logs: uncleanable partitions and dead cleaner threads.
 
 use std::collections::BTreeMap;
-use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
-use std::time::UNIX_EPOCH;
 
 use super::event::is_process_start;
 use super::exception::java_line;
-use super::files::open_log;
+use super::last_run::end_of;
 use super::layout::{RedactedLine, Splitter};
 use super::line::LineTime;
 use crate::terms::{TopicPartition, limits};
@@ -107,9 +105,9 @@ impl CleanerLog {
 
 impl OneFile {
     fn open(path: &Path, began: Option<i64>, bytes: u64, applies: MarkFilter<'_>) -> Option<Self> {
-        let (text, written_at) = end_of(path, bytes)?;
+        let (text, written_at) = end_of(path, bytes).ok()?;
         let mut file = Self::read(&String::from_utf8_lossy(&text));
-        let zone = LineTime::zone_of(file.last?, written_at);
+        let zone = LineTime::zone_of(file.last?, written_at.0);
         file.began = file.began.max(began.map(|time| LineTime(time + zone - SLACK_MS)));
         file.given_up.retain(|(at, of)| applies(&of.partition, at.0 - zone));
         Some(file)
@@ -200,18 +198,6 @@ fn cleaned(message: &str) -> Option<TopicPartition> {
 fn partition_of(name: &str) -> Option<TopicPartition> {
     let (topic, partition) = name.rsplit_once('-')?;
     Some(TopicPartition::new(topic, partition.parse().ok()?))
-}
-
-/// Returns the end of a file and its mtime in Unix ms.
-fn end_of(path: &Path, bytes: u64) -> Option<(Vec<u8>, i64)> {
-    let mut file = open_log(path).ok()?;
-    let stat = file.metadata().ok()?;
-    let len = stat.len();
-    let written = stat.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
-    file.seek(SeekFrom::Start(len.saturating_sub(bytes))).ok()?;
-    let mut text = Vec::new();
-    file.take(bytes).read_to_end(&mut text).ok()?;
-    Some((text, i64::try_from(written.as_millis()).ok()?))
 }
 
 #[cfg(test)]

@@ -158,7 +158,7 @@ pub(super) fn ends_of(files: &[PathBuf], limit: u64) -> io::Result<(Vec<Vec<u8>>
 }
 
 /// Returns at most `limit` bytes from the end of a file, and its mtime. A compressed file is read only if all of it fits.
-fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
+pub(super) fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
     let mut file = open_log(path)?;
     let meta = file.metadata()?;
     let mut text = Vec::new();
