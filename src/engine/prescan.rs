@@ -101,7 +101,6 @@ impl PassDir {
         dir
     }
 
-    /// Returns the topic of each partition.
     pub(crate) fn topics(&self) -> impl Iterator<Item = &str> {
         self.partitions.iter().map(|partition| partition.topic.as_str())
     }
@@ -129,8 +128,7 @@ impl Prescanner {
         Ok(Self {
             state_dir: state_dir.to_owned(),
             scans: SavedScans::create(state_dir, log_dirs)?,
-            volumes: SyncedVolumes::new(state_dir),
-
+            volumes: SyncedVolumes { state_dir: state_dir.to_owned(), by_device: BTreeMap::new() },
             rate_limit,
             has_disk_errors,
         })
@@ -181,10 +179,8 @@ impl Prescanner {
         });
         outcome.unscanned_bytes = unscanned.sum();
         outcome.failures = dirs.into_iter().filter_map(|dir| Some((dir.path, dir.failure?))).collect();
-        let corrupt = self.scans.corrupt_partitions().into_iter();
-        outcome
-            .failures
-            .extend(corrupt.filter_map(|path| Some((path.parent()?.to_owned(), PassFailure::Corrupt(path)))));
+        let corrupt = |path: PathBuf| Some((path.parent()?.to_owned(), PassFailure::Corrupt(path)));
+        outcome.failures.extend(self.scans.corrupt_partitions().into_iter().filter_map(corrupt));
         Some(outcome)
     }
 
@@ -227,10 +223,7 @@ impl Prescanner {
         };
         let path = dir.path.join(&partition.dir_name);
         let limits = configs(&partition.topic).limits();
-        let rate_limit = &self.rate_limit;
-        match self.scans.read(&path, partition.recovery_point, partition.high_watermark, limits, rate_limit, &|| {
-            rate_limit.is_stopped()
-        }) {
+        match self.scans.read(&path, partition.recovery_point, partition.high_watermark, limits, &self.rate_limit) {
             // A saturated disk can be slow enough to count as hung, and has lost nothing.
             Err(error) if error.is_disk_failure() && !error.is_hang() => {
                 self.volumes.fail(device, error.message());
@@ -303,10 +296,6 @@ struct SyncedVolumes {
 }
 
 impl SyncedVolumes {
-    fn new(state_dir: &Path) -> Self {
-        Self { state_dir: state_dir.to_owned(), by_device: BTreeMap::new() }
-    }
-
     /// Opens the volume of `dir` unless it is open, and returns its device.
     fn open(&mut self, dir: &Path) -> Result<u64, DiskError> {
         let device = RealStorage.stat(dir)?.device;
@@ -328,7 +317,6 @@ impl SyncedVolumes {
         }
     }
 
-    /// Records an error of an open volume.
     fn fail(&mut self, device: u64, cause: String) {
         if let Some(volume) = self.by_device.get_mut(&device) {
             volume.error.get_or_insert(cause);

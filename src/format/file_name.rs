@@ -246,6 +246,19 @@ impl PartitionFile {
         matches!(self, Self::Segment { kind: FileKind::Log, .. })
     }
 
+    /// Returns the offset in the name of a segment file or a snapshot, if it is of the `wanted` kind.
+    pub(crate) fn offset_if(self, wanted: FileKind) -> Option<Offset> {
+        match self {
+            Self::Segment { offset, kind } if kind == wanted => Some(offset),
+            _ => None,
+        }
+    }
+
+    /// Returns the kind of a segment file or a snapshot. A `.swap` or `.cleaned` file has none.
+    pub(crate) fn kind(self) -> Option<FileKind> {
+        if let Self::Segment { kind, .. } = self { Some(kind) } else { None }
+    }
+
     pub fn parse(name: &str) -> Self {
         Self::parse_usual(name).unwrap_or_else(|| Self::parse_any(name))
     }

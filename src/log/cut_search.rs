@@ -9,7 +9,7 @@ use crate::format::record_batch::BatchHeader;
 use crate::terms::{Offset, Position, Timestamp};
 
 /// The result of a [`CutSearch`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct CutFound {
     /// The truncation position; `None` if no batch contains the target offset or comes after it.
     pub position: Option<Position>,
@@ -61,28 +61,17 @@ impl CutSearch {
             target,
             search,
             pending: None,
-            found: CutFound {
-                position: None,
-                next_offset: None,
-                first_cut: None,
-                largest_timestamp: None,
-                records_cut: 0,
-                end: Position(0),
-                fatal: None,
-            },
+            found: CutFound::default(),
         }
     }
 
     /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
     pub fn finish(mut self) -> CutFound {
         if let Some(last) = self.pending.take() {
-            let from = self.from;
-            let target = self.target;
             // Kafka reads nothing after the match, except that 4.1 and later read the next batch.
             let is_last = self.found.fatal.is_none() || self.search != OffsetSearch::BaseOffset;
-            let holds =
-                last.position >= from && (last.base_offset >= target || (is_last && last.last_offset >= target));
-            self.settle(&last, holds);
+            let reaches_target = last.base_offset >= self.target || is_last && last.last_offset >= self.target;
+            self.settle(&last, last.position >= self.from && reaches_target);
         }
         if self.found.position.is_some() {
             self.found.fatal = None;
@@ -124,29 +113,6 @@ impl CutSearch {
     }
 }
 
-/// Extracts the relevant fields of a batch; `None` if more bytes are needed.
-fn passed(frame: &Frame, header: Option<&BatchHeader>, rest: &[u8], position: u64) -> Option<VisitedBatch> {
-    let last_offset = last_offset(frame, header);
-    let Some(header) = header else {
-        let legacy = LegacyHeader::decode(rest)?;
-        return Some(VisitedBatch {
-            position,
-            // A compressed message hides its base offset. If offsets ascend, its last offset gives the same result.
-            base_offset: last_offset,
-            last_offset,
-            records: 1,
-            timestamp: legacy.timestamp,
-        });
-    };
-    Some(VisitedBatch {
-        position,
-        base_offset: header.base_offset,
-        last_offset,
-        records: u64::try_from(header.records_count).unwrap_or(0),
-        timestamp: header.max_timestamp,
-    })
-}
-
 impl HeaderWalk for CutSearch {
     fn cursor(&mut self) -> &mut WalkCursor {
         &mut self.cursor
@@ -154,8 +120,15 @@ impl HeaderWalk for CutSearch {
 
     fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
         let position = self.cursor.position;
-        let batch = passed(frame, header, rest, position).ok_or(Parsed::Want(MIN_LEN as u64))?;
-        self.pass(batch);
+        let last_offset = last_offset(frame, header);
+        let (base_offset, records, timestamp) = if let Some(header) = header {
+            (header.base_offset, u64::try_from(header.records_count).unwrap_or(0), header.max_timestamp)
+        } else {
+            let legacy = LegacyHeader::decode(rest).ok_or(Parsed::Want(MIN_LEN as u64))?;
+            // A compressed message hides its base offset. If offsets ascend, its last offset gives the same result.
+            (last_offset, 1, legacy.timestamp)
+        };
+        self.pass(VisitedBatch { position, base_offset, last_offset, records, timestamp });
         self.found.end = Position(position + frame.size);
         Ok(())
     }

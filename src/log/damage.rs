@@ -187,9 +187,7 @@ impl SegmentScan {
     /// ordinary tail of a crash, or starts where the scan stopped at a bad control record or at falling offsets.
     fn corrupt_place(&self, range: &BadRange, around: Surroundings) -> Option<DamagedPlace> {
         let cause = match (&self.stop, range.after) {
-            (ScanStop::ControlInvalid { .. } | ScanStop::OffsetsGoBack { .. }, None) => {
-                return None;
-            }
+            (ScanStop::ControlInvalid { .. } | ScanStop::OffsetsGoBack { .. }, None) => return None,
             (_, Some(_)) => DamageCause::Invalid,
             (ScanStop::CrcMismatch { .. }, None) => DamageCause::Checksum,
             (ScanStop::Torn, None) if range.before.is_none() => DamageCause::Incomplete,

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch, SearchStep};
+use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch};
 use super::parser::{Feed, SegmentParser};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::legacy_message::LegacyHeader;
@@ -89,8 +89,9 @@ pub(super) trait HeaderWalk {
         Ok(())
     }
 
-    /// Handles an error that Kafka would fail with. The walk ends there.
-    fn on_fatal(&mut self, cause: String);
+    /// Handles an error that Kafka would fail with. The walk ends there, which is all that matters to a walk that only
+    /// collects facts from the batches.
+    fn on_fatal(&mut self, _cause: String) {}
 }
 
 /// Shows `walk` each batch header in `window`, which starts at its position, until it ends or needs more bytes.
@@ -133,6 +134,11 @@ pub(super) fn feed_headers(walk: &mut impl HeaderWalk, window: &[u8]) -> Feed {
 /// Returns a batch's last offset, whatever its magic.
 pub(super) fn last_offset(frame: &Frame, header: Option<&BatchHeader>) -> Offset {
     header.map_or(frame.offset, BatchHeader::last_offset)
+}
+
+/// Returns the batch at the start of `rest`, or a request for its bytes.
+pub(super) fn whole_batch<'a>(frame: &Frame, rest: &'a [u8]) -> Result<&'a [u8], Parsed> {
+    usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(Parsed::Want(frame.size))
 }
 
 /// How far a [`NextOffsetWalk`] goes.
@@ -184,12 +190,7 @@ impl HeaderWalk for NextOffsetWalk {
         let last = last_offset(frame, header);
         let position = self.cursor.position;
         if !self.found {
-            match self.finder.on_batch(position, frame, last, rest) {
-                SearchStep::Found(_) => self.found = true,
-                SearchStep::Next => {}
-                SearchStep::Want(needed) => return Err(Parsed::Want(needed)),
-                SearchStep::Fatal(cause) => return Err(Parsed::Fatal(cause)),
-            }
+            self.found = self.finder.on_batch(position, frame, last, rest)?.is_some();
         }
         self.walked.next_offset = Some(last.plus(1));
         self.walked.end = Position(position + frame.size);
@@ -285,9 +286,6 @@ impl HeaderWalk for TimeWalk {
     fn is_done(&self) -> bool {
         self.batches_left == 0
     }
-
-    /// Ignores the error, because the bytes after the last batch have no timestamp.
-    fn on_fatal(&mut self, _cause: String) {}
 }
 
 impl SegmentParser for TimeWalk {
@@ -355,9 +353,6 @@ impl HeaderWalk for TransactionWalk<'_> {
     fn is_done(&self) -> bool {
         self.open.is_settled()
     }
-
-    /// Ignores the error, because the bytes after the last batch end no transaction.
-    fn on_fatal(&mut self, _cause: String) {}
 }
 
 impl SegmentParser for TransactionWalk<'_> {

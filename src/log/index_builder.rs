@@ -73,7 +73,7 @@ impl IndexBuilder {
 
     /// Returns the first invalid entry among those passed to [`Self::check`].
     pub(crate) fn take_fault(&mut self) -> Option<IndexFault> {
-        self.check.take()?.into_fault()
+        self.check.take()?.fault
     }
 
     /// Returns the largest timestamp so far and the last offset of its batch.
@@ -224,11 +224,6 @@ impl IndexVerifier {
         self.fault
             .get_or_insert_with(|| IndexFault { entry, text: format!("entry {entry} of the offset index {what}") });
     }
-
-    /// Returns the first invalid entry.
-    fn into_fault(self) -> Option<IndexFault> {
-        self.fault
-    }
 }
 
 #[cfg(test)]
@@ -244,7 +239,7 @@ mod tests {
         for (position, last) in [(0, 1009), (100, 1019), (200, 1029)] {
             check.on_batch(position, Offset(last));
         }
-        check.into_fault().map(|fault| fault.text)
+        check.fault.map(|fault| fault.text)
     }
 
     #[test]

@@ -45,19 +45,16 @@ impl Bin {
         let Some(tree) = self.tree else {
             return (Self { keys: low, tree: None }, Self { keys: high, tree: None });
         };
-        let is_whole = |part: &Vec<i64>| part.len() == low.len() + high.len();
-        let low_whole = is_whole(&low);
-        let high_whole = is_whole(&high);
-        let part = |keys: Vec<i64>, whole: bool| {
+        let part = |keys: Vec<i64>| {
             let mut bin = Self { keys, tree: None };
-            match (bin.keys.len() > UNTREEIFY_UP_TO, whole) {
-                (true, true) => bin.tree = Some(tree.clone()),
-                (true, false) => bin.treeify(),
-                (false, _) => {}
+            if bin.keys.len() > UNTREEIFY_UP_TO {
+                // Java builds a new tree only if the other part has keys too.
+                bin.tree = (bin.keys.len() == self.keys.len()).then(|| tree.clone());
+                bin.treeify();
             }
             bin
         };
-        (part(low, low_whole), part(high, high_whole))
+        (part(low), part(high))
     }
 }
 
@@ -94,14 +91,18 @@ impl<V> JavaMap<V> {
         self.bins.fill_with(Bin::default);
     }
 
-    /// Sets the value of `key`.
     pub(crate) fn insert(&mut self, key: i64, value: V) {
         if self.values.insert(key, value).is_some() {
             return;
         }
-        match self.insertion {
-            Insertion::Put => self.link_last(key),
-            Insertion::ComputeIfAbsent => self.link_first(key),
+        // `values` has the key already, but `computeIfAbsent` counts it only afterward.
+        let grows_first = self.insertion == Insertion::ComputeIfAbsent && self.values.len() - 1 > self.threshold();
+        if self.bins.is_empty() || grows_first {
+            self.grow();
+        }
+        self.link(key);
+        if self.insertion == Insertion::Put && self.values.len() > self.threshold() {
+            self.grow();
         }
     }
 
@@ -110,41 +111,20 @@ impl<V> JavaMap<V> {
         self.bins.iter().flat_map(|bin| &bin.keys).filter_map(|key| self.values.get(key).map(|value| (*key, value)))
     }
 
-    fn link_last(&mut self, key: i64) {
-        if self.bins.is_empty() {
-            self.grow();
-        }
+    /// Adds a new key to its bin.
+    fn link(&mut self, key: i64) {
         let index = self.bin_of(key);
-        if let Some(bin) = self.bins.get_mut(index) {
-            let before = bin.keys.len();
-            match &mut bin.tree {
-                Some(tree) => tree.insert(key, &mut bin.keys),
-                None => bin.keys.push(key),
-            }
-            if bin.tree.is_none() && before >= 8 {
-                self.treeify(index);
-            }
+        let Some(bin) = self.bins.get_mut(index) else { return };
+        if let Some(tree) = &mut bin.tree {
+            return tree.insert(key, &mut bin.keys);
         }
-        if self.values.len() > self.threshold() {
-            self.grow();
-        }
-    }
-
-    fn link_first(&mut self, key: i64) {
-        // `values` holds the key already, Java counts it afterwards.
-        if self.bins.is_empty() || self.values.len() - 1 > self.threshold() {
-            self.grow();
-        }
-        let index = self.bin_of(key);
-        if let Some(bin) = self.bins.get_mut(index) {
-            let before = bin.keys.len();
-            match &mut bin.tree {
-                Some(tree) => tree.insert(key, &mut bin.keys),
-                None => bin.keys.insert(0, key),
-            }
-            if bin.tree.is_none() && before >= 7 {
-                self.treeify(index);
-            }
+        let (place, longest_chain) = match self.insertion {
+            Insertion::Put => (bin.keys.len(), 8),
+            Insertion::ComputeIfAbsent => (0, 7),
+        };
+        bin.keys.insert(place, key);
+        if bin.keys.len() > longest_chain {
+            self.treeify(index);
         }
     }
 

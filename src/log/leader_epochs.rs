@@ -1,6 +1,5 @@
 //! The leader-epoch cache of one log (`LeaderEpochFileCache`).
 
-use super::producer_events::EpochStart;
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::terms::{LeaderEpoch, Offset};
 
@@ -8,17 +7,17 @@ use crate::terms::{LeaderEpoch, Offset};
 /// checkpoint.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct LeaderEpochs {
-    entries: Vec<EpochStart>,
+    entries: Vec<EpochEntry>,
     written: bool,
 }
 
 impl LeaderEpochs {
     /// Builds the cache from a checkpoint's entries. They are assigned in order, so a later entry can remove earlier
     /// ones.
-    pub(crate) fn new(entries: impl IntoIterator<Item = impl Into<EpochStart>>) -> Self {
+    pub(crate) fn new(entries: impl IntoIterator<Item = EpochEntry>) -> Self {
         let mut cache = Self::default();
         for entry in entries {
-            cache.assign(entry.into());
+            cache.assign(entry);
         }
         cache.written = false;
         cache
@@ -26,12 +25,11 @@ impl LeaderEpochs {
 
     /// Encodes the entries as a `leader-epoch-checkpoint` file.
     pub(crate) fn to_checkpoint(&self) -> Vec<u8> {
-        let entries: Vec<EpochEntry> = self.entries().iter().copied().map(Into::into).collect();
-        leader_epoch_checkpoint::encode(&entries)
+        leader_epoch_checkpoint::encode(&self.entries)
     }
 
     /// Returns the entries, ascending by epoch.
-    pub(crate) fn entries(&self) -> &[EpochStart] {
+    pub(crate) fn entries(&self) -> &[EpochEntry] {
         &self.entries
     }
 
@@ -46,35 +44,28 @@ impl LeaderEpochs {
     }
 
     /// Adds the epoch of a recovered batch if it is higher than all known epochs.
-    pub(crate) fn on_recovered_batch(&mut self, entry: EpochStart) {
+    pub(crate) fn on_recovered_batch(&mut self, entry: EpochEntry) {
         if entry.epoch.0 >= 0 && self.latest().is_none_or(|latest| entry.epoch > latest) {
             self.assign(entry);
         }
     }
 
     /// Appends an epoch as Kafka does. It first drops the entries whose epoch or start offset is not lower.
-    fn assign(&mut self, entry: EpochStart) {
+    fn assign(&mut self, entry: EpochEntry) {
         let known = self.entries.last();
         if known.is_some_and(|last| last.epoch == entry.epoch && entry.start_offset >= last.start_offset) {
             return;
         }
-        while self
-            .entries
-            .last()
-            .is_some_and(|last| last.epoch >= entry.epoch || last.start_offset >= entry.start_offset)
-        {
-            self.entries.pop();
-        }
+        let kept =
+            self.entries.iter().rposition(|old| old.epoch < entry.epoch && old.start_offset < entry.start_offset);
+        self.entries.truncate(kept.map_or(0, |at| at + 1));
         self.entries.push(entry);
         self.written = true;
     }
 
     /// Drops epochs that start at `end` or later (`truncateFromEnd`).
     pub(crate) fn truncate_from_end(&mut self, end: Offset) {
-        if self.entries.last().is_some_and(|entry| entry.start_offset >= end) {
-            while self.entries.last().is_some_and(|entry| entry.start_offset >= end) {
-                self.entries.pop();
-            }
+        while self.entries.pop_if(|entry| entry.start_offset >= end).is_some() {
             self.written = true;
         }
     }
@@ -82,13 +73,10 @@ impl LeaderEpochs {
     /// Drops epochs that end before `start`; the one that holds it then starts there (`truncateFromStart`).
     pub(crate) fn truncate_from_start(&mut self, start: Offset) {
         let dropped = self.entries.iter().take_while(|entry| entry.start_offset <= start).count();
-        if dropped == 0 {
+        let Some(last) = self.entries.drain(..dropped).next_back() else {
             return;
-        }
-        let last = self.entries.drain(..dropped).next_back();
-        if let Some(last) = last {
-            self.entries.insert(0, EpochStart { epoch: last.epoch, start_offset: start });
-        }
+        };
+        self.entries.insert(0, EpochEntry { epoch: last.epoch, start_offset: start });
         self.written = true;
     }
 
@@ -117,8 +105,8 @@ mod tests {
         LeaderEpochs::new(entries.iter().map(|(epoch, start)| start_of(*epoch, *start)))
     }
 
-    fn start_of(epoch: i32, start: i64) -> EpochStart {
-        EpochStart { epoch: LeaderEpoch(epoch), start_offset: Offset(start) }
+    fn start_of(epoch: i32, start: i64) -> EpochEntry {
+        EpochEntry { epoch: LeaderEpoch(epoch), start_offset: Offset(start) }
     }
 
     fn entries(cache: &LeaderEpochs) -> Vec<(i32, i64)> {

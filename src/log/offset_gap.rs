@@ -46,11 +46,8 @@ impl GapSearch {
     /// Returns a finding for each gap, and one for the unchecked segments.
     pub fn findings(&self) -> Vec<Finding> {
         let gaps = self.gaps.iter().map(|gap| gap.finding());
-        let unread = self.unread_text().map(|text| {
-            let finding = Finding::new(FindingCode::NotLookedAt, Severity::Routine, text);
-            finding.next(Self::NEXT)
-        });
-        gaps.chain(unread).collect()
+        let note = |text| Finding::new(FindingCode::NotLookedAt, Severity::Routine, text).next(Self::NEXT);
+        gaps.chain(self.unread_text().map(note)).collect()
     }
 
     /// The next step for the operator if segments were not checked.
@@ -95,16 +92,10 @@ impl OffsetGap {
 ///
 /// With fewer than three closed segments, all of them are returned.
 pub(crate) fn gap_suspects(segments: &[(Offset, u64)]) -> Vec<usize> {
-    let closed: Vec<(u128, u128)> = segments
-        .windows(2)
-        .map(|pair| match pair {
-            [(base, bytes), (next, _)] => {
-                let span = u128::try_from(next.0.saturating_sub(base.0)).unwrap_or(0);
-                (u128::from(*bytes), span)
-            }
-            _ => (0, 0),
-        })
-        .collect();
+    let bytes_and_span = |[(base, bytes), (next, _)]: &[(Offset, u64); 2]| {
+        (u128::from(*bytes), u128::try_from(next.0.saturating_sub(base.0)).unwrap_or(0))
+    };
+    let closed: Vec<(u128, u128)> = segments.array_windows().map(bytes_and_span).collect();
     // A missing segment makes the one before it seem to span more offsets. The threshold allows for varying record
     // sizes.
     let is_sparser =

@@ -5,6 +5,7 @@
 
 use std::cmp::Ordering;
 
+use super::header_walk::{Parsed, whole_batch};
 use crate::format::batch::Frame;
 use crate::format::compression::Compression;
 use crate::format::legacy_message::{LegacyHeader, base_offset};
@@ -49,19 +50,6 @@ pub struct OffsetLookup {
     pub position: Position,
 }
 
-/// The result of showing one batch to a search.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum SearchStep {
-    /// The target is in the batch at this position.
-    Found(u64),
-    /// Continue with the next batch.
-    Next,
-    /// The search needs this many bytes of the batch first.
-    Want(u64),
-    /// Kafka would fail with this error.
-    Fatal(String),
-}
-
 /// A search in progress. It receives each batch from [`OffsetLookup::position`] on.
 #[derive(Debug)]
 pub(super) struct OffsetFinder {
@@ -76,25 +64,29 @@ impl OffsetFinder {
         Self { search, target, before: None }
     }
 
-    /// Processes the batch at `position`, where `bytes` starts.
-    pub(super) fn on_batch(&mut self, position: u64, frame: &Frame, last_offset: Offset, bytes: &[u8]) -> SearchStep {
+    /// Processes the batch at `position`, where `bytes` starts. Returns the position of the batch with the target, once
+    /// that is known.
+    pub(super) fn on_batch(
+        &mut self,
+        position: u64,
+        frame: &Frame,
+        last_offset: Offset,
+        bytes: &[u8],
+    ) -> Result<Option<u64>, Parsed> {
         if self.search != OffsetSearch::BaseOffset && last_offset < self.target {
-            return SearchStep::Next;
+            return Ok(None);
         }
         if self.search == OffsetSearch::LastOffset {
-            return SearchStep::Found(position);
+            return Ok(Some(position));
         }
-        let base = match base_of(frame, position, bytes) {
-            Ok(base) => base,
-            Err(step) => return step,
-        };
+        let base = base_of(frame, position, bytes)?;
         if self.search == OffsetSearch::BaseOffset && base < self.target {
             self.before = Some((position, last_offset));
-            return SearchStep::Next;
+            return Ok(None);
         }
         match self.at_end() {
-            Some(before) if base > self.target => SearchStep::Found(before),
-            _ => SearchStep::Found(position),
+            Some(before) if base > self.target => Ok(Some(before)),
+            _ => Ok(Some(position)),
         }
     }
 
@@ -105,26 +97,25 @@ impl OffsetFinder {
 }
 
 /// Returns a batch's base offset, decompressing a message of magic 0 or 1 if necessary.
-pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, SearchStep> {
+pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, Parsed> {
     if !frame.is_legacy() {
         return Ok(frame.offset);
     }
     if frame.size > limits::WHOLE_BATCH.bytes() {
-        return Err(SearchStep::Fatal(format!(
+        return Err(Parsed::Fatal(format!(
             "a message of {} bytes at position {position} exceeds the limit of {}",
             frame.size,
             limits::WHOLE_BATCH
         )));
     }
-    let message =
-        usize::try_from(frame.size).ok().and_then(|size| bytes.get(..size)).ok_or(SearchStep::Want(frame.size))?;
+    let message = whole_batch(frame, bytes)?;
     let plain =
         LegacyHeader::decode(message).is_some_and(|header| matches!(header.compression(), Ok(Compression::None)));
     if plain {
         return Ok(frame.offset);
     }
     base_offset(message, limits::DECOMPRESSED_BATCH.len()).map_err(|error| {
-        SearchStep::Fatal(format!(
+        Parsed::Fatal(format!(
             "a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"
         ))
     })
@@ -236,7 +227,6 @@ impl TimeIndexSearch {
         }
     }
 
-    /// Returns the index's bytes.
     pub(crate) fn encode(&self) -> Vec<u8> {
         time_index::encode(&self.entries)
     }

@@ -3,7 +3,7 @@
 use crate::terms::Position;
 
 /// The topic settings that decide the spacing and the maximum number of index entries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct SegmentLimits {
     /// The value of `index.interval.bytes`.
     pub index_interval_bytes: i32,
@@ -21,10 +21,7 @@ impl SegmentLimits {
 pub enum Feed {
     /// The parser continues at [`SegmentParser::position`] and needs at least `needed` bytes from there. Pass fewer
     /// only if the file ends. `needed` never extends past the file length that the parser was created with.
-    More {
-        /// The minimum size of the next window, in bytes.
-        needed: usize,
-    },
+    More { needed: usize },
     /// The parser has finished.
     Done,
 }

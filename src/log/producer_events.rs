@@ -10,10 +10,9 @@ use std::collections::BTreeMap;
 use foldhash::HashMap;
 
 use crate::format::control_record::{ControlError, ControlType, decode_end_txn_marker};
-use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::record_batch::BatchHeader;
 use crate::format::txn_index::AbortedTxn;
-use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 /// How many events of one segment are kept; with more the segment is read again when its producers are needed.
 pub(crate) const MAX_EVENTS: usize = 400_000;
@@ -73,9 +72,7 @@ impl DataRun {
 /// A transaction marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionMarker {
-    /// The producer whose transaction ends.
     pub producer_id: ProducerId,
-    /// The producer epoch in the marker's batch.
     pub producer_epoch: ProducerEpoch,
     /// The marker batch's base offset.
     pub offset: Offset,
@@ -83,26 +80,6 @@ pub struct TransactionMarker {
     pub aborts: bool,
     pub coordinator_epoch: i32,
     pub timestamp: Timestamp,
-}
-
-/// An epoch and the base offset of the first batch seen with it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct EpochStart {
-    pub epoch: LeaderEpoch,
-    /// The first offset of the epoch.
-    pub start_offset: Offset,
-}
-
-impl From<EpochEntry> for EpochStart {
-    fn from(entry: EpochEntry) -> Self {
-        Self { epoch: entry.epoch, start_offset: entry.start_offset }
-    }
-}
-
-impl From<EpochStart> for EpochEntry {
-    fn from(start: EpochStart) -> Self {
-        Self { epoch: start.epoch, start_offset: start.start_offset }
-    }
 }
 
 impl ProducerEvent {

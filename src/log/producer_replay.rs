@@ -1,7 +1,7 @@
 //! Rereads a segment's producer events without verifying checksums (`UnifiedLog.rebuildProducerState`).
 
-use super::header_walk::{Parsed, last_offset, parse_at};
-use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch, SearchStep};
+use super::header_walk::{Parsed, last_offset, parse_at, whole_batch};
+use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch};
 use super::parser::{Feed, SegmentParser};
 use super::producer_events::{ProducerEvent, ProducerEvents};
 use crate::format::batch::Frame;
@@ -24,7 +24,6 @@ enum ReplayPhase {
     End(OffsetFinder),
     /// Searching for the start of the range.
     Begin(OffsetFinder),
-    /// Collecting events.
     Events,
     Done,
 }
@@ -78,15 +77,11 @@ impl ProducerReplay {
             return Ok(());
         };
         let last = last_offset(frame, header);
-        match finder.on_batch(self.position, frame, last, rest) {
-            SearchStep::Found(position) => self.found(Some(position)),
-            SearchStep::Next => {
-                self.position += frame.size;
-                Ok(())
-            }
-            SearchStep::Want(needed) => Err(Parsed::Want(needed)),
-            SearchStep::Fatal(cause) => Err(Parsed::Fatal(cause)),
+        if let Some(position) = finder.on_batch(self.position, frame, last, rest)? {
+            return self.found(Some(position));
         }
+        self.position += frame.size;
+        Ok(())
     }
 
     /// Finishes the current search and moves to the next phase.
@@ -130,8 +125,7 @@ impl ProducerReplay {
                     limits::WHOLE_BATCH
                 )));
             }
-            bytes =
-                usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(Parsed::Want(frame.size))?;
+            bytes = whole_batch(frame, rest)?;
         }
         self.events.on_batch(header, bytes).map_err(|error| {
             let cause = match error {

@@ -139,12 +139,8 @@ impl ProducerState {
             .collect()
     }
 
-    pub(crate) fn len(&self) -> usize {
-        self.producers.len()
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
-        self.len() == 0
+        self.producers.len() == 0
     }
 
     /// Returns the first offset of the oldest open or completed transaction. Completed ones count because no high
@@ -160,10 +156,7 @@ impl ProducerState {
     }
 
     /// Applies one event as segment recovery does. If it aborts a transaction, that transaction is added to `aborted`.
-    ///
-    /// # Errors
-    ///
-    /// Returns the error that Kafka would fail with, such as non-transactional data inside an open transaction.
+    /// The error is what Kafka would fail with, such as non-transactional data inside an open transaction.
     pub(crate) fn apply(&mut self, event: &ProducerEvent, aborted: &mut Vec<AbortedTxn>) -> Result<(), String> {
         let id = event.producer_id();
         let known = self.producers.get(id.0).copied();
@@ -201,10 +194,7 @@ impl ProducerState {
 
     /// Applies one segment's events as Kafka's producer state rebuild does: grouped by producer, then merged in the
     /// iteration order of a second map.
-    ///
-    /// # Errors
-    ///
-    /// Returns the error that Kafka would fail with, such as non-transactional data inside an open transaction.
+    /// The error is what Kafka would fail with, such as non-transactional data inside an open transaction.
     pub(crate) fn apply_group(&mut self, events: &[ProducerEvent]) -> Result<(), String> {
         let mut updates: JavaMap<(ProducerEntry, Vec<Offset>)> = JavaMap::new(Insertion::ComputeIfAbsent);
         let mut completed = Vec::new();
@@ -368,7 +358,7 @@ mod tests {
         state.load(&[entry(now.0 - day)], now, day);
         assert!(state.is_empty());
         state.load(&[entry(now.0 - day + 1)], now, day);
-        assert_eq!(state.len(), 1);
+        assert_eq!(state.producers.len(), 1);
     }
 
     #[test]

@@ -9,12 +9,11 @@
 
 use super::damage::{Misplaced, OffsetJump, OffsetOrder};
 use super::parser::SegmentLimits;
-use super::producer_events::{
-    ABORTS_PER_EVENT, DataRun, EpochStart, MAX_EVENTS, ProducerEvent, ScannedAbort, TransactionMarker,
-};
+use super::producer_events::{ABORTS_PER_EVENT, DataRun, MAX_EVENTS, ProducerEvent, ScannedAbort, TransactionMarker};
 use super::segment_scan::ScanStop;
 use super::segment_scanner::SegmentScanner;
 use crate::format::cursor::{Cursor, put_varlong};
+use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::record_batch::BatchHeader;
 use crate::format::{offset_index, time_index};
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -78,11 +77,7 @@ impl SegmentScanner {
     /// Returns the position of the last indexed batch, and the highest producer id so far or -1. Returns `None` if there
     /// were too many producer events to keep.
     pub(crate) fn last_indexed_and_highest_producer(&self) -> Option<(u64, i64)> {
-        let ids = self.producers.events.iter().map(|event| match event {
-            ProducerEvent::Data(run) => run.producer_id.0,
-            ProducerEvent::Marker(marker) => marker.producer_id.0,
-            ProducerEvent::Emptied(id) => id.0,
-        });
+        let ids = self.producers.events.iter().map(|event| event.producer_id().0);
         (!self.producers.overflowed).then(|| (self.index.last_indexed_position, ids.max().unwrap_or(-1)))
     }
 
@@ -369,7 +364,7 @@ structs! {
     LeaderEpoch { 0 }
     ProducerId { 0 }
     ProducerEpoch { 0 }
-    EpochStart { epoch, start_offset }
+    EpochEntry { epoch, start_offset }
     OffsetJump { position, size, expected, stored, span }
     Misplaced { jump, next }
     OffsetOrder { misplaced, last_jump, gaps }

@@ -1,64 +1,37 @@
 //! The result of a full scan of one segment.
 
 use super::index_builder::IndexFault;
-use super::producer_events::{EpochStart, ProducerEvent};
+use super::producer_events::ProducerEvent;
+use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::terms::{Offset, Position, Timestamp};
 
 /// The reason why a scan stopped. The checks run in Kafka's order (`LogSegment.recover`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScanStop {
+    /// Every batch is valid.
     EndOfFile,
     /// The tail is torn, which Kafka silently treats as the end: fewer than 18 bytes remain, or a batch extends past
     /// the end.
     Torn,
-    /// A length field is below 14.
-    LengthTooSmall {
-        /// The value of the length field.
-        size: i32,
-    },
-    /// A batch of magic 2 is shorter than its header.
-    BatchTooShort {
-        /// The whole batch's size in bytes.
-        size: u64,
-    },
-    /// A batch's checksum does not match.
-    CrcMismatch {
-        /// The checksum in the batch header.
-        stored: u32,
-        computed: u32,
-    },
+    /// A length field has the value `size`, which is below 14.
+    LengthTooSmall { size: i32 },
+    /// A batch of magic 2 has `size` bytes in all, which is less than its header.
+    BatchTooShort { size: u64 },
+    /// The checksum in a batch's header does not match its bytes.
+    CrcMismatch { stored: u32, computed: u32 },
     /// A control record does not parse. The scan stops after its batch, which is kept.
-    ControlInvalid {
-        cause: String,
-    },
+    ControlInvalid { cause: String },
     /// A batch's last offset is out of range for the segment: below its base offset, or at least 2^31 above it.
-    OffsetOverflow {
-        /// The batch's last offset.
-        last_offset: Offset,
-    },
-    /// The offset does not increase at an index entry, so Kafka empties the segment.
-    OffsetsGoBack {
-        /// The last offset of the offending batch.
-        last_offset: Offset,
-    },
+    OffsetOverflow { last_offset: Offset },
+    /// The offset does not increase at the index entry of a batch, so Kafka empties the segment.
+    OffsetsGoBack { last_offset: Offset },
     /// Kafka's recovery does not handle this error, so the partition does not load.
-    Fatal {
-        cause: String,
-    },
-}
-
-/// How much of a tail was searched for valid batches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Searched {
-    /// The whole tail was searched.
-    #[default]
-    Fully,
-    /// The search hit a limit, so more valid batches may exist.
-    GaveUp,
+    Fatal { cause: String },
 }
 
 /// Describes the bytes after the point where a scan stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct TailReport {
     pub bytes: u64,
     pub all_zero: bool,
@@ -70,18 +43,19 @@ pub struct TailReport {
     pub good_bytes: u64,
     /// The number of records in those batches.
     pub good_records: u64,
-    pub searched: Searched,
+    /// Whether the search hit a limit, so that more valid batches may exist.
+    pub gave_up: bool,
 }
 
 impl TailReport {
     /// Checks whether valid batches follow the damage, or might because the search was incomplete.
     pub(crate) fn may_hold_good_batches(&self) -> bool {
-        self.good_batches > 0 || self.searched == Searched::GaveUp
+        self.good_batches > 0 || self.gave_up
     }
 
     /// Returns the number of valid records in the tail; `None` if the search was incomplete.
     pub(crate) fn countable_records(&self) -> Option<u64> {
-        (self.searched == Searched::Fully).then_some(self.good_records)
+        (!self.gave_up).then_some(self.good_records)
     }
 }
 
@@ -92,12 +66,8 @@ pub enum RebuiltIndex {
     Bytes(Vec<u8>),
     /// The index equals the first `len` bytes of the file on disk.
     OnDisk { len: u64 },
-    /// The index was spilled to the state dir to save memory.
-    Stored {
-        len: u64,
-        /// The index's SHA-256 in lower-case hex.
-        sha256: String,
-    },
+    /// The index was spilled to the state dir to save memory. The hash is in lower-case hex.
+    Stored { len: u64, sha256: String },
 }
 
 /// The result of a full scan of a segment: what `LogSegment.recover` would keep and write.
@@ -108,7 +78,6 @@ pub struct SegmentScan {
     pub file_len: u64,
     /// The end of the valid prefix. Kafka truncates the segment here.
     pub valid_up_to: Position,
-    /// Why the scan ended there.
     pub stop: ScanStop,
     /// The offset after the last valid batch, or the base offset if there is none.
     pub next_offset: Offset,
@@ -127,7 +96,7 @@ pub struct SegmentScan {
     /// The first invalid entry of the index that was passed to `SegmentScanner::check_index`.
     pub index_fault: Option<IndexFault>,
     /// Batches whose leader epoch was higher than all before them in this segment.
-    pub epochs: Vec<EpochStart>,
+    pub epochs: Vec<EpochEntry>,
     /// The producer events; `None` if there were too many to keep, in which case they must be replayed.
     pub producers: Option<Vec<ProducerEvent>>,
     /// The offset after the last valid batch of magic 2; `None` if there is none.

@@ -6,16 +6,16 @@
 use super::damage::{BadRange, DamageSigns, OffsetJump};
 use super::index_builder::{IndexBuilder, IndexError};
 use super::parser::{Feed, SegmentLimits, SegmentParser};
-use super::producer_events::{EpochStart, MAX_EVENTS, ProducerEvents};
-use super::segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport};
+use super::producer_events::{MAX_EVENTS, ProducerEvents};
+use super::segment_scan::{RebuiltIndex, ScanStop, SegmentScan, TailReport};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, LOG_OVERHEAD, frame};
 use crate::format::checksum::{LANES, crc32, crc32c, crc32c_append, crc32c_each, side_by_side_up_to};
 use crate::format::compression::Compression;
 use crate::format::control_record::ControlError;
+use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::offset_index::OffsetEntry;
-use crate::format::record_batch::CHECKED_FROM;
-use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC, crc_matches};
+use crate::format::record_batch::{BatchHeader, CHECKED_FROM, HEADER_LEN, MAGIC, crc_matches};
 use crate::format::zeros::are_zeros;
 use crate::terms::{LeaderEpoch, Offset, Position, Timestamp, limits};
 
@@ -65,7 +65,7 @@ pub struct SegmentScanner {
     pub(super) producer_end: Option<Offset>,
     pub(super) batches: u64,
     pub(super) records: u64,
-    pub(super) epochs: Vec<EpochStart>,
+    pub(super) epochs: Vec<EpochEntry>,
     pub(super) highest_epoch: LeaderEpoch,
     pub(super) wrappers: u64,
     tail: Option<TailReport>,
@@ -126,13 +126,10 @@ impl SegmentScanner {
         let (stop, indexes) = match self.stop {
             // Kafka throws an exception here, before it writes the final time index entry.
             ScanStop::Fatal { .. } | ScanStop::OffsetOverflow { .. } => (self.stop, self.index.into_entries()),
-            stop => self.index.finish().map_or_else(
-                |_| {
-                    let last_offset = self.next_offset.plus(-1);
-                    (ScanStop::OffsetsGoBack { last_offset }, Default::default())
-                },
-                |indexes| (stop, indexes),
-            ),
+            stop => match self.index.finish() {
+                Ok(indexes) => (stop, indexes),
+                Err(_) => (ScanStop::OffsetsGoBack { last_offset: self.next_offset.plus(-1) }, Default::default()),
+            },
         };
         self.signs.has_summary = self.producers.is_summary;
         let producers;
@@ -262,7 +259,7 @@ impl SegmentScanner {
             self.end(ScanStop::Fatal { cause });
             return Err(None);
         }
-        usize::try_from(size).ok().and_then(|size| rest.get(..size)).ok_or(()).map_err(|()| Some(self.want(size)))
+        usize::try_from(size).ok().and_then(|size| rest.get(..size)).ok_or_else(|| Some(self.want(size)))
     }
 
     /// Processes a batch of magic 2 or higher. The checks run in Kafka's order.
@@ -290,7 +287,7 @@ impl SegmentScanner {
         if epoch > self.highest_epoch {
             self.highest_epoch = epoch;
             self.signs.before_epochs.push(self.next_offset);
-            self.epochs.push(EpochStart { epoch, start_offset: header.base_offset });
+            self.epochs.push(EpochEntry { epoch, start_offset: header.base_offset });
         }
         self.accept(size, last_offset, u64::try_from(header.records_count).unwrap_or(0));
         if header.producer_id.is_some() {
@@ -388,9 +385,8 @@ impl SegmentScanner {
         if open.left > 0 {
             // `position` stays at the start of the batch until it is known to be valid.
             let needed = open.left.min(STREAM_ABOVE);
-            self.wanted = needed;
             self.phase = ScannerPhase::Open(open);
-            return Some(Feed::More { needed: usize::try_from(needed).unwrap_or(usize::MAX) });
+            return Some(self.want(needed));
         }
         self.phase = ScannerPhase::Batches;
         self.on_batch(&open.header, open.crc, size, &[]);
@@ -436,7 +432,7 @@ impl SegmentParser for SegmentScanner {
         if let ScannerPhase::Tail(tail) = &mut self.phase {
             let feed = tail.feed(window);
             if feed == Feed::Done {
-                self.tail = Some(tail.report());
+                self.tail = Some(tail.report.clone());
                 self.signs.ranges = tail.bad_ranges();
                 self.phase = ScannerPhase::Done;
             }
@@ -515,7 +511,7 @@ pub(crate) struct TailSearch {
     wanted: usize,
     /// The remaining number of bytes that may be checksummed for false candidates.
     budget: u64,
-    report: TailReport,
+    pub(crate) report: TailReport,
     /// The position after the latest valid batch, or `start`.
     valid_end: u64,
     /// The offset after the latest valid batch.
@@ -555,10 +551,6 @@ impl TailSearch {
         let skipped = end.saturating_sub(self.position + HEADER_LEN as u64);
         self.position += skipped;
         skipped
-    }
-
-    pub(crate) fn report(&self) -> TailReport {
-        self.report.clone()
     }
 
     /// Returns the byte ranges without a valid batch, in order.
@@ -617,9 +609,7 @@ impl TailSearch {
     }
 
     fn on_valid_batch(&mut self, header: &BatchHeader, size: u64) {
-        if self.report.resync.is_none() {
-            self.report.resync = Some((Position(self.position), header.base_offset));
-        }
+        self.report.resync.get_or_insert((Position(self.position), header.base_offset));
         if self.position > self.valid_end && self.ranges.len() < MAX_BAD_RANGES {
             let range = self.range_until(self.position, Some(header.base_offset));
             self.ranges.push(range);
@@ -672,12 +662,12 @@ impl SegmentParser for TailSearch {
                         continue;
                     }
                     if self.budget < size {
-                        self.report.searched = Searched::GaveUp;
+                        self.report.gave_up = true;
                         return Feed::Done;
                     }
                     self.budget -= size;
                 }
-                CandidateBatch::TooLarge => self.report.searched = Searched::GaveUp,
+                CandidateBatch::TooLarge => self.report.gave_up = true,
                 CandidateBatch::None => {}
             }
             rest = self.pass(rest, 1);

@@ -2,7 +2,7 @@
 
 use super::header_walk::{HeaderWalk, Parsed, WalkCursor, feed_headers, last_offset};
 use super::index_builder::{IndexBuilder, IndexError};
-use super::offset_search::{SearchStep, base_of};
+use super::offset_search::base_of;
 use super::parser::{Feed, SegmentLimits, SegmentParser};
 use crate::format::batch::Frame;
 use crate::format::legacy_message::LegacyHeader;
@@ -44,7 +44,7 @@ pub struct SplitPiece {
 }
 
 /// The result of a [`SplitWalk`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct SegmentSplit {
     /// The pieces, in the order of the file.
     pub pieces: Vec<SplitPiece>,
@@ -77,14 +77,8 @@ pub struct SplitWalk {
 impl SplitWalk {
     /// Returns a walk over a file of `len` bytes.
     pub fn new(len: u64, limits: SegmentLimits, indexing: SplitIndexing) -> Self {
-        Self {
-            cursor: WalkCursor::new(0, len),
-            limits,
-            indexing,
-            buffer: CHUNK,
-            open: None,
-            split: SegmentSplit { pieces: Vec::new(), fatal: None },
-        }
+        let cursor = WalkCursor::new(0, len);
+        Self { cursor, limits, indexing, buffer: CHUNK, open: None, split: SegmentSplit::default() }
     }
 
     /// Returns the pieces; call it once `feed` returned [`Feed::Done`].
@@ -150,11 +144,7 @@ impl HeaderWalk for SplitWalk {
         if self.open.is_none() {
             // Kafka allocates a new buffer for each piece.
             self.buffer = CHUNK;
-            let base_offset = base_of(frame, position, rest).map_err(|step| match step {
-                SearchStep::Want(needed) => Parsed::Want(needed),
-                SearchStep::Fatal(cause) => Parsed::Fatal(cause),
-                SearchStep::Found(_) | SearchStep::Next => Parsed::End,
-            })?;
+            let base_offset = base_of(frame, position, rest)?;
             let open = OpenPiece {
                 base_offset,
                 start: position,

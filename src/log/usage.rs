@@ -97,7 +97,6 @@ impl UsageKind {
         )
     }
 
-    /// Returns the category's label for display.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Topics => "topics",
@@ -141,7 +140,6 @@ impl Usage {
 pub struct UsageByKind([Usage; UsageKind::ALL.len()]);
 
 impl UsageByKind {
-    /// Adds `usage` to one category.
     pub fn add(&mut self, kind: UsageKind, usage: Usage) {
         if let Some(slot) = self.0.get_mut(kind as usize) {
             slot.add(usage);
@@ -155,7 +153,6 @@ impl UsageByKind {
         }
     }
 
-    /// Returns the usage of one category.
     pub fn of(&self, kind: UsageKind) -> Usage {
         self.0.get(kind as usize).copied().unwrap_or_default()
     }

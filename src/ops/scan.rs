@@ -4,9 +4,7 @@
 //! results come as a `RecoveryPlan`, and the *spec* is the input of that plan.
 
 use crate::engine::{PlanSpec, Reading};
-use crate::host::Host;
-use crate::host::HostAccess;
-use crate::host::{has_problems, overflow_dir};
+use crate::host::{Host, HostAccess, has_problems, overflow_dir};
 use crate::log::FindingCode;
 use crate::ops::check::version_check;
 use crate::ops::{Context, Exit, OpError};
@@ -25,10 +23,6 @@ pub(crate) enum ReadBatches {
 }
 
 /// Finds the broker, and returns it with the spec of the scan. With no `partitions`, all are scanned.
-///
-/// # Errors
-///
-/// Those of [`Host::find`].
 pub(crate) fn prepare(
     context: &Context,
     batches: ReadBatches,

@@ -53,7 +53,7 @@ pub(crate) struct Verification<'a> {
 }
 
 /// What a verification found.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct VerifyResult {
     /// The verified partitions, ordered by log dir and name.
     pub(crate) logs: Vec<VerifiedLog>,
@@ -73,10 +73,7 @@ pub(crate) struct VerifyResult {
 impl<'a> Verification<'a> {
     /// Verifies the metadata log and works out which partitions must be read. `listing` is a plan made from
     /// [`Host::structure_spec`]. With `resume`, saved results are reused for partitions that have not changed.
-    ///
-    /// # Errors
-    ///
-    /// A selected partition does not exist, or the saved results cannot be opened.
+    /// It fails if a selected partition does not exist.
     pub(crate) fn prepare(
         context: &'a Context,
         host: &'a Host,
@@ -130,23 +127,12 @@ impl<'a> Verification<'a> {
         let keys: BTreeSet<_> = skipped.iter().map(|segment| (&segment.log_dir, &segment.dir_name)).collect();
         let logs = selected_logs(listing, &[]).into_iter().filter(|(dir, log)| keys.contains(&(dir, &log.dir_name)));
         let pending: HashMap<_, _> = logs.map(|(dir, log)| ((dir, log.dir_name.clone()), log)).collect();
-        let result = VerifyResult {
-            logs: Vec::new(),
-            unread_dirs: unread_dirs(host, listing),
-            selected: pending.len() as u64,
-            reused: 0,
-            unserved: 0,
-            metadata_note: None,
-            is_stopped: false,
-        };
+        let unread_dirs = unread_dirs(host, listing);
+        let result = VerifyResult { unread_dirs, selected: pending.len() as u64, ..VerifyResult::default() };
         Self { context, host, store: None, pending, skipped: Some(skipped), result }
     }
 
     /// Reads the remaining partitions. `on_tick` is called many times a second, and may cancel the run.
-    ///
-    /// # Errors
-    ///
-    /// Those of the engine, of saving a result, and of `on_tick`.
     pub(crate) fn run(
         mut self,
         on_tick: impl FnMut(&PlanHandle) -> Result<(), OpError>,
@@ -224,8 +210,7 @@ impl<'a> Verification<'a> {
 
 impl VerifyResult {
     fn with_problems(&self) -> u64 {
-        let logs = self.logs.iter();
-        logs.filter(|log| has_problems(&log.findings)).count() as u64
+        self.logs.iter().filter(|log| has_problems(&log.findings)).count() as u64
     }
 
     pub(crate) fn exit(&self) -> Exit {
@@ -285,11 +270,8 @@ impl VerifyResult {
     pub(crate) fn wrong_indexes(&self) -> BTreeSet<WrongIndex> {
         let wrong = self.findings().filter(|(_, finding)| is_wrong_index(finding));
         let indexes = wrong.filter_map(|(log, finding)| {
-            Some(WrongIndex {
-                log_dir: log.log_dir.clone(),
-                dir_name: log.dir_name.clone(),
-                file: finding.file.clone()?,
-            })
+            let file = finding.file.clone()?;
+            Some(WrongIndex { log_dir: log.log_dir.clone(), dir_name: log.dir_name.clone(), file })
         });
         indexes.collect()
     }
@@ -301,14 +283,12 @@ impl VerifyResult {
 
     /// Returns the partitions that have a problem which rebuilding the indexes does not repair.
     pub(crate) fn damaged(&self) -> impl Iterator<Item = TopicPartition> {
-        let logs = self.logs.iter();
-        let logs = logs.filter(|log| log.findings.iter().any(is_damage));
+        let logs = self.logs.iter().filter(|log| log.findings.iter().any(is_damage));
         logs.filter_map(|log| DirName::parse(&log.dir_name).partition().cloned())
     }
 
     fn findings(&self) -> impl Iterator<Item = (&VerifiedLog, &Finding)> {
-        let logs = self.logs.iter();
-        logs.flat_map(|log| log.findings.iter().map(move |finding| (log, finding)))
+        self.logs.iter().flat_map(|log| log.findings.iter().map(move |finding| (log, finding)))
     }
 }
 
@@ -317,10 +297,6 @@ fn is_damage(finding: &Finding) -> bool {
 }
 
 /// Plans to rebuild the `wrong` indexes from the batches.
-///
-/// # Errors
-///
-/// The quarantine cannot be used, or a segment cannot be read.
 pub(crate) fn plan_index_repair(
     context: &Context,
     host: &Host,

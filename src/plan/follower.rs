@@ -12,7 +12,8 @@ use std::cmp::Reverse;
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::{EpochStart, LeaderEpochs};
+use crate::format::leader_epoch_checkpoint::EpochEntry;
+use crate::log::LeaderEpochs;
 use crate::terms::{LeaderEpoch, Offset, Order};
 
 /// A follower's log as it is before it fetches.
@@ -264,7 +265,7 @@ pub(crate) struct EpochSearch {
     log: FollowerLog,
     stage: SearchStage,
     /// The epochs so far, newest first.
-    found: Vec<EpochStart>,
+    found: Vec<EpochEntry>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -330,7 +331,7 @@ impl EpochSearch {
 
     fn note(&mut self, epoch: i32, start_offset: Offset) {
         let epoch = LeaderEpoch(epoch);
-        self.found.push(EpochStart { epoch, start_offset });
+        self.found.push(EpochEntry { epoch, start_offset });
     }
 
     /// Returns the log with the epochs that have records.
@@ -347,7 +348,7 @@ mod tests {
 
     fn epochs(list: &[(i32, i64)]) -> LeaderEpochs {
         LeaderEpochs::new(
-            list.iter().map(|(epoch, start)| EpochStart { epoch: LeaderEpoch(*epoch), start_offset: Offset(*start) }),
+            list.iter().map(|(epoch, start)| EpochEntry { epoch: LeaderEpoch(*epoch), start_offset: Offset(*start) }),
         )
     }
 
@@ -455,7 +456,7 @@ mod tests {
 
     fn log(start: i64, end: i64, epochs: &[(i32, i64)]) -> FollowerLog {
         let epochs =
-            epochs.iter().map(|(epoch, start)| EpochStart { epoch: LeaderEpoch(*epoch), start_offset: Offset(*start) });
+            epochs.iter().map(|(epoch, start)| EpochEntry { epoch: LeaderEpoch(*epoch), start_offset: Offset(*start) });
         FollowerLog { epochs: LeaderEpochs::new(epochs), ..FollowerLog::between(Offset(start), Offset(end)) }
     }
 

@@ -45,10 +45,7 @@ impl PartitionPlan {
             };
         }
         let mut newest_first = files.into_iter().rev();
-        newest_first.find_map(|(name, len)| match PartitionFile::parse(name) {
-            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, len)),
-            _ => None,
-        })
+        newest_first.find_map(|(name, len)| Some((PartitionFile::parse(name).offset_if(FileKind::Log)?, len)))
     }
 
     /// Ends a recovered log with an empty segment. With the recovery point there, Kafka scans nothing else.

@@ -12,7 +12,7 @@ use super::metadata::MetadataMethod;
 use super::step::Quarantine;
 use super::{Class, DirRepair, DirUndo, ReplicaEvidence, Step, TruncationTarget, Verdict};
 use crate::format::file_name::PartitionFile;
-use crate::log::{Finding, SegmentLimits, Shortcut};
+use crate::log::{Finding, SegmentLimits, SegmentScan, Shortcut};
 use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 /// How a log dir's broker stopped.
@@ -37,7 +37,7 @@ pub struct FileStamp {
 }
 
 /// One segment as the plan saw it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct SegmentSummary {
     pub base_offset: Offset,
     /// The offset after its last valid batch, if it was scanned.
@@ -61,16 +61,18 @@ pub struct SegmentSummary {
 impl SegmentSummary {
     /// Returns the summary of a segment of which only the length is known.
     pub(crate) fn unread(base_offset: Offset, bytes: u64) -> Self {
+        Self { base_offset, bytes, ..Self::default() }
+    }
+
+    /// Returns the summary of a segment that krescue has read, but Kafka need not.
+    pub(crate) fn of_scan(scan: &SegmentScan) -> Self {
         Self {
-            base_offset,
-            next_offset: None,
-            bytes,
-            valid_bytes: None,
-            batches: 0,
-            records: 0,
-            largest_timestamp: None,
-            scanned: false,
-            shortcut: None,
+            next_offset: Some(scan.next_offset),
+            valid_bytes: Some(scan.valid_up_to.0),
+            batches: scan.batches,
+            records: scan.records,
+            largest_timestamp: scan.largest_timestamp.map(|(timestamp, _)| timestamp),
+            ..Self::unread(scan.base_offset, scan.file_len)
         }
     }
 
@@ -297,15 +299,10 @@ pub struct RecoveryPlan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undoes: Option<String>,
     /// Whether the broker keeps running on its other log dirs. Only dirs that it has taken offline are then changed.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub beside_broker: bool,
     /// The plan for each log dir.
     pub log_dirs: Vec<LogDirPlan>,
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
-fn is_false(value: &bool) -> bool {
-    !value
 }
 
 impl RecoveryPlan {
@@ -349,9 +346,9 @@ impl RecoveryPlan {
         if let Some(evacuation) = self.evacuation() {
             return evacuation.copies().next().map(|_| Class::A);
         }
+        let has_dir_repairs = self.log_dirs.iter().any(|dir| !dir.mends.is_empty());
         if let (PlanKind::Metadata(method), None) = (self.act, &self.undoes) {
-            let has_steps = self.partitions().any(|log| !log.steps.is_empty())
-                || self.log_dirs.iter().any(|dir| !dir.mends.is_empty());
+            let has_steps = has_dir_repairs || self.partitions().any(|log| !log.steps.is_empty());
             return has_steps.then(|| method.class());
         }
         let of_partition = |plan: &PartitionPlan| match &plan.verdict {
@@ -373,8 +370,7 @@ impl RecoveryPlan {
             _ => None,
         };
         let of_logs = self.partitions().filter_map(of_partition).max();
-        let of_dirs = self.log_dirs.iter().any(|dir| !dir.mends.is_empty());
-        of_logs.max(of_dirs.then_some(Class::A))
+        of_logs.max(has_dir_repairs.then_some(Class::A))
     }
 }
 

@@ -143,6 +143,11 @@ pub struct Step {
 }
 
 impl Step {
+    /// Returns a step that needs no sync before it.
+    pub(crate) fn new(file: impl Into<String>, action: StepAction, quarantine: Quarantine, reason: &str) -> Self {
+        Self { file: file.into(), action, quarantine, after_sync: false, reason: reason.to_owned() }
+    }
+
     /// Returns how many bytes the step removes or overwrites.
     pub fn removed_bytes(&self) -> u64 {
         match &self.action {
@@ -198,42 +203,16 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "mend", rename_all = "snake_case")]
 pub enum DirRepair {
-    /// Creates or replaces a checkpoint or `meta.properties` atomically, by a rename.
-    Write {
-        file: String,
-        /// The new contents.
-        text: String,
-        /// The length of the replaced file in bytes, if one exists.
-        replaces: Option<u64>,
-        reason: String,
-    },
-    /// Changes the owner, mode and access attributes of a file or directory.
-    SetOwner {
-        /// The entry's name, or `.` for the log dir itself.
-        file: String,
-        /// The current owner and mode.
-        from: FileOwner,
-        /// The new owner and mode.
-        to: FileOwner,
-        reason: String,
-    },
-    /// Removes an empty directory that is not a partition.
-    RemoveDir {
-        name: String,
-        /// The owner and mode, saved for an undo.
-        owner: FileOwner,
-        reason: String,
-    },
+    /// Creates or replaces a checkpoint or `meta.properties` atomically, by a rename. `replaces` is the old length.
+    Write { file: String, text: String, replaces: Option<u64>, reason: String },
+    /// Changes the owner, mode and access attributes of a file or directory. The name `.` stands for the log dir.
+    SetOwner { file: String, from: FileOwner, to: FileOwner, reason: String },
+    /// Removes an empty directory that is not a partition. Its `owner` is saved for an undo.
+    RemoveDir { name: String, owner: FileOwner, reason: String },
     /// Recreates a directory that an apply removed.
     CreateDir { name: String, owner: FileOwner },
     /// Renames a partition directory.
-    RenameDir {
-        /// The current name.
-        name: String,
-        /// The new name.
-        to: String,
-        reason: String,
-    },
+    RenameDir { name: String, to: String, reason: String },
 }
 
 impl DirRepair {

@@ -22,8 +22,7 @@ pub(crate) struct WrongIndex {
 /// Returns the gaps, overlaps and future timestamps of a fully scanned log.
 pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for pair in log.segments.windows(2) {
-        let [one, next] = pair else { continue };
+    for [one, next] in log.segments.array_windows() {
         // A damaged segment already has its own finding.
         let is_whole = one.valid_bytes == Some(one.bytes) && one.bytes > 0;
         if !is_whole {
@@ -67,10 +66,9 @@ pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Findin
         }
     }
     for segment in &log.segments {
-        let Some(largest) = segment.largest_timestamp else {
-            continue;
-        };
-        if largest.0 > now.0.saturating_add(FUTURE_MS) {
+        if let Some(largest) = segment.largest_timestamp
+            && largest.0 > now.0.saturating_add(FUTURE_MS)
+        {
             let text = format!(
                 "The segment's largest timestamp is in the future ({}). Time-based retention \
                  keeps it and all later segments until then.",

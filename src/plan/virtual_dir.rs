@@ -26,21 +26,14 @@ pub enum EntryKind {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirEntry {
     pub kind: EntryKind,
-    /// The entry's name and fingerprint.
     pub stamp: FileStamp,
 }
 
 /// A file of the virtual dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum VirtualFile {
-    /// Bytes of a file on disk.
-    OnDisk {
-        /// Its name on disk.
-        source: String,
-        /// The start position in that file. It is nonzero only for a piece of a split segment.
-        start: u64,
-        len: u64,
-    },
+    /// Bytes of the file `source` on disk. `start` is nonzero only for a piece of a split segment.
+    OnDisk { source: String, start: u64, len: u64 },
     /// New bytes.
     New(StepContent),
     /// A sparse file with this many zero bytes.
@@ -138,8 +131,8 @@ impl VirtualDir {
         self.odd_snapshots.iter().map(|(name, offset)| (name.as_str(), *offset))
     }
 
-    pub(super) fn remove(&mut self, name: &str) -> bool {
-        self.take(name).is_some()
+    pub(super) fn remove(&mut self, name: &str) {
+        self.take(name);
     }
 
     /// Gives `name` new bytes.
@@ -236,7 +229,7 @@ impl VirtualDir {
             match snapshot_offset(name) {
                 Ok(offset) => self.snapshots.remove(offset),
                 Err(_) => self.odd_snapshots.remove(name.to_owned()),
-            };
+            }
         }
         Some(file)
     }
@@ -267,13 +260,9 @@ impl<K: Ord + Clone, V> UndoMap<K, V> {
         self.replaced.push((key, before));
     }
 
-    pub(super) fn remove(&mut self, key: K) -> bool {
-        match self.map.remove(&key) {
-            Some(before) => {
-                self.replaced.push((key, Some(before)));
-                true
-            }
-            None => false,
+    pub(super) fn remove(&mut self, key: K) {
+        if let Some(before) = self.map.remove(&key) {
+            self.replaced.push((key, Some(before)));
         }
     }
 

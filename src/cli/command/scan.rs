@@ -85,82 +85,71 @@ pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Wri
         Ok(())
     })?;
     host.check_selection(&args.partition, &made.plan)?;
-    let scanned = Scanned { host: &host, plan: &made.plan, reading };
     if args.json {
-        scanned.write_json(out)?;
+        write_json(out, &host, &made.plan)?;
     } else {
-        scanned.write_text(context, args, &run, out)?;
+        write_text(out, context, args, &run, &host, &made.plan, reading)?;
     }
     Ok(exit(&host, &made.plan))
 }
 
-struct Scanned<'a> {
-    host: &'a Host,
-    plan: &'a RecoveryPlan,
-    reading: Reading,
+fn write_json(out: &mut dyn Write, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+    let mut report = JsonReport::new(out);
+    for (dir, finding) in host.findings() {
+        report.finding(dir.as_deref(), None, &finding)?;
+    }
+    report.log_dirs(plan, Parts::All(PartitionContents::Segments), &|_, _| PartitionPlanState::Planned)?;
+    let summary = Summary { exit: exit(host, plan), ..Summary::empty() };
+    report.summary(plan, &summary)?;
+    if let Some(danger) = start_warning(plan, &host.holders()) {
+        report.note(&danger)?;
+    }
+    Ok(())
 }
 
-impl Scanned<'_> {
-    fn write_json(&self, out: &mut dyn Write) -> Result<(), OpError> {
-        let host = self.host;
-        let plan = self.plan;
-        let mut report = JsonReport::new(out);
-        for (dir, finding) in host.findings() {
-            report.finding(dir.as_deref(), None, &finding)?;
-        }
-        report.log_dirs(plan, Parts::All(PartitionContents::Segments), &|_, _| PartitionPlanState::Planned)?;
-        let summary = Summary { exit: exit(host, plan), ..Summary::empty() };
-        report.summary(plan, &summary)?;
-        if let Some(danger) = start_warning(plan, &host.holders()) {
-            report.note(&danger)?;
-        }
-        Ok(())
+fn write_text(
+    out: &mut dyn Write,
+    context: &Context,
+    args: &ScanArgs,
+    run: &RunLine,
+    host: &Host,
+    plan: &RecoveryPlan,
+    reading: Reading,
+) -> Result<(), OpError> {
+    let found = problems(host, plan);
+    let danger = start_warning(plan, &host.holders());
+    if let Some(danger) = &danger {
+        write_verdict(out, Style::Danger, danger)?;
     }
-
-    fn write_text(
-        &self,
-        context: &Context,
-        args: &ScanArgs,
-        run: &RunLine,
-        out: &mut dyn Write,
-    ) -> Result<(), OpError> {
-        let host = self.host;
-        let plan = self.plan;
-        let found = problems(host, plan);
-        let danger = start_warning(plan, &host.holders());
-        if let Some(danger) = &danger {
-            write_verdict(out, Style::Danger, danger)?;
-        }
-        let summary = scan_summary(plan, &args.partition, has_problem, &found, self.reading == Reading::Structure);
-        write_verdict(out, worst_style(&found), &summary)?;
-        let broker_state = host.broker_state.summary();
-        if let Some(text) = unread_text(&broker_state, self.reading == Reading::Structure) {
-            output::paragraph(out, 0, text)?;
-        }
-        if args.partition.is_empty() {
-            let dirs: Vec<StatusLogDir> =
-                plan.log_dirs.iter().map(|dir| StatusLogDir::of(dir, plan.kafka_version)).collect();
-            write_log_dirs(out, &dirs, &host.broker_state, self.reading)?;
-        }
-        write_findings(out, &found, Occasion::Startup, layout())?;
-        write_provenance(out, run)?;
-        if danger.is_some() {
-            let request = RecoverRequest { partitions: args.partition.clone(), ..RecoverRequest::default() };
-            let mut progress = ScanProgress(|_| Ok(()));
-            let scan = Some(Arc::new(plan.clone()));
-            let mut advisor = Advisor::new(context, host, scan, &mut progress);
-            if let Some(next) = advisor.repair(request) {
-                write_repair_options(out, &advisor.repairs, false)?;
-                write_next_step(out, &next.shown)?;
-            }
-        } else if self.reading == Reading::Structure && !args.structure {
-            let rate = crate::present::text::rate(context.settings.live_read_rate.value);
-            let text = format!("Check the batches too, at {rate}:");
-            write_next(out, context, &text, CommandLine::scan().read_batches())?;
-        } else if host.broker_state.is_down() && plan.partitions().any(has_problem) {
-            let text = "Check whether the broker can be started:";
-            write_next(out, context, text, CommandLine::preflight())?;
-        }
-        Ok(())
+    let summary = scan_summary(plan, &args.partition, has_problem, &found, reading == Reading::Structure);
+    write_verdict(out, worst_style(&found), &summary)?;
+    let broker_state = host.broker_state.summary();
+    if let Some(text) = unread_text(&broker_state, reading == Reading::Structure) {
+        output::paragraph(out, 0, text)?;
     }
+    if args.partition.is_empty() {
+        let dirs: Vec<StatusLogDir> =
+            plan.log_dirs.iter().map(|dir| StatusLogDir::of(dir, plan.kafka_version)).collect();
+        write_log_dirs(out, &dirs, &host.broker_state, reading)?;
+    }
+    write_findings(out, &found, Occasion::Startup, layout())?;
+    write_provenance(out, run)?;
+    if danger.is_some() {
+        let request = RecoverRequest { partitions: args.partition.clone(), ..RecoverRequest::default() };
+        let mut progress = ScanProgress(|_| Ok(()));
+        let scan = Some(Arc::new(plan.clone()));
+        let mut advisor = Advisor::new(context, host, scan, &mut progress);
+        if let Some(next) = advisor.repair(request) {
+            write_repair_options(out, &advisor.repairs, false)?;
+            write_next_step(out, &next.shown)?;
+        }
+    } else if reading == Reading::Structure && !args.structure {
+        let rate = crate::present::text::rate(context.settings.live_read_rate.value);
+        let text = format!("Check the batches too, at {rate}:");
+        write_next(out, context, &text, CommandLine::scan().read_batches())?;
+    } else if host.broker_state.is_down() && plan.partitions().any(has_problem) {
+        let text = "Check whether the broker can be started:";
+        write_next(out, context, text, CommandLine::preflight())?;
+    }
+    Ok(())
 }

@@ -52,8 +52,12 @@ fn recovery_dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<Parti
     let keeps_all = has_marker && !has_steps;
     // These steps assume a startup without the marker, so the marker must be removed before any of them is applied.
     let marker_goes_first = removes_marker && facts.stop == StopState::Unclean;
-    let hand_over =
-        if keeps_all || facts.listing.is_empty() { HandOver::None } else { hand_over(spec.hand_over, &partitions) };
+    let hand_over = match spec.hand_over {
+        _ if keeps_all || facts.listing.is_empty() => HandOver::None,
+        // The marker would skip the recovery that a partition still needs.
+        HandOver::Clean if partitions.iter().any(needs_kafka_recovery) => HandOver::Verify,
+        asked => asked,
+    };
     if hand_over == HandOver::Clean {
         trim_new_segments(&mut partitions);
     } else if spec.hand_over == HandOver::Clean {
@@ -87,14 +91,6 @@ pub(in crate::engine) fn needs_kafka_recovery(plan: &PartitionPlan) -> bool {
     !plan.verdict.reaches_end() && !DirName::parse(&plan.dir_name).is_cluster_metadata()
 }
 
-/// Downgrades `Clean` to `Verify` if Kafka must still recover a partition, because the marker would skip that.
-fn hand_over(asked: HandOver, partitions: &[PartitionPlan]) -> HandOver {
-    match asked {
-        HandOver::Clean if partitions.iter().any(needs_kafka_recovery) => HandOver::Verify,
-        asked => asked,
-    }
-}
-
 /// Reopens `OnLoss::Leave` decisions in a log dir that gets no marker. They are valid only with one.
 fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
     for plan in partitions {
@@ -108,15 +104,10 @@ fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
         ask.accepted = false;
         plan.steps.clear();
         plan.findings.retain(|finding| finding.code != FindingCode::DecisionTaken);
-        plan.findings.push(
-            Finding::new(
-                FindingCode::DecisionRefused,
-                Severity::Warning,
-                "The damage cannot be left in place with --hand-over clean: another partition in \
-                 this log dir is also left unchanged, so the dir gets no clean shutdown marker.",
-            )
-            .next("Choose a repair for the other partition, or use --hand-over verify."),
-        );
+        let text = "The damage cannot be left in place with --hand-over clean: another partition in this log dir is \
+            also left unchanged, so the dir gets no clean shutdown marker.";
+        let finding = Finding::new(FindingCode::DecisionRefused, Severity::Warning, text);
+        plan.findings.push(finding.next("Choose a repair for the other partition, or use --hand-over verify."));
     }
 }
 
@@ -180,28 +171,21 @@ fn live_partition(plan: &PartitionPlan) -> Option<TopicPartition> {
 
 /// Returns the finding for a clean shutdown marker that is ignored on request.
 pub(in crate::engine) fn distrusted_marker() -> Finding {
-    Finding::new(
-        FindingCode::UncleanStop,
-        Severity::Routine,
-        ".kafka_cleanshutdown exists but is ignored, as requested. Partitions are scanned as \
-         after a crash. If any needs a change, the marker is deleted first.",
-    )
-    .file(CLEAN_SHUTDOWN_MARKER)
+    let text = ".kafka_cleanshutdown exists but is ignored, as requested. Partitions are scanned as after a crash. If \
+        any needs a change, the marker is deleted first.";
+    Finding::new(FindingCode::UncleanStop, Severity::Routine, text).file(CLEAN_SHUTDOWN_MARKER)
 }
 
 /// Returns the finding for an unclean shutdown, if the log dir has partitions.
-pub(in crate::engine) fn stop_finding(facts: &DirFacts, logs: usize, bytes: u64) -> Option<Finding> {
-    (facts.stop == StopState::Unclean && !facts.listing.has_marker() && logs > 0).then(|| {
-        Finding::new(
-            FindingCode::UncleanStop,
-            Severity::Routine,
-            format!(
-                "Unclean shutdown (no .kafka_cleanshutdown). Kafka will scan {} in {} at startup.",
-                size_text(bytes),
-                counted(logs, "partition")
-            ),
-        )
-    })
+pub(in crate::engine) fn stop_finding(facts: &DirFacts, plans: &[PartitionPlan]) -> Option<Finding> {
+    if facts.stop == StopState::Clean || facts.listing.has_marker() || plans.is_empty() {
+        return None;
+    }
+    let size = size_text(plans.iter().map(|plan| plan.scan_bytes).sum());
+    let partitions = counted(plans.len(), "partition");
+    let text =
+        format!("Unclean shutdown (no .kafka_cleanshutdown). Kafka will scan {size} in {partitions} at startup.");
+    Some(Finding::new(FindingCode::UncleanStop, Severity::Routine, text))
 }
 
 pub(in crate::engine) fn same_dir_finding(first: &Path) -> Finding {
@@ -268,18 +252,14 @@ fn truncation_of(plan: &PartitionPlan) -> Option<(TopicPartition, TruncatedLog)>
     let DirName::Normal(partition) = DirName::parse(&plan.dir_name) else {
         return None;
     };
-    match &plan.verdict {
-        Verdict::Truncate(cut) => Some((
-            partition,
-            TruncatedLog {
-                offset: plan.log_end_offset.map_or(cut.offset, |end| end.min(cut.offset)),
-                active_base: cut.active_base,
-                active_base_before: cut.active_base_before,
-                is_compact: plan.config.compact,
-            },
-        )),
-        _ => None,
-    }
+    let Verdict::Truncate(cut) = &plan.verdict else { return None };
+    let log = TruncatedLog {
+        offset: plan.log_end_offset.map_or(cut.offset, |end| end.min(cut.offset)),
+        active_base: cut.active_base,
+        active_base_before: cut.active_base_before,
+        is_compact: plan.config.compact,
+    };
+    Some((partition, log))
 }
 
 /// Returns a checkpoint with each truncated partition's entry computed by `value` from its old entry; `None` if nothing
@@ -319,10 +299,10 @@ mod tests {
         let checkpoint = OffsetCheckpoint::parse(b"0\n3\na 0 90\nb 0 90\nc 0 10\n").unwrap();
         let cuts = ["a", "c", "d"].map(|topic| (TopicPartition::new(topic, 0), CUT));
         let lowered = changed_entries(&checkpoint, &cuts, |cut, known| Some(known?.min(cut.offset)));
-        let mut told: Vec<String> =
+        let mut entries: Vec<String> =
             lowered.unwrap().iter().map(|entry| format!("{} {}", entry.topic_partition, entry.offset)).collect();
-        told.sort();
-        assert_eq!(told, ["a-0 50", "b-0 90", "c-0 10"]);
+        entries.sort();
+        assert_eq!(entries, ["a-0 50", "b-0 90", "c-0 10"]);
         let cuts = [(TopicPartition::new("c", 0), CUT)];
         assert_eq!(changed_entries(&checkpoint, &cuts, |cut, known| Some(known?.min(cut.offset))), None);
     }

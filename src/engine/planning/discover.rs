@@ -4,7 +4,7 @@
 //! unchanged: for example a duplicate, the metadata log, or one that was not selected.
 
 use std::collections::{BTreeMap, HashMap};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::log_target::LogTarget;
 use super::plan_spec::{LogDirUse, PlanSpec};
@@ -16,6 +16,7 @@ use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::plan::preflight::duplicates;
 use crate::plan::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
+use crate::terms::TopicPartition;
 
 /// The result of reading a log dir's top-level files.
 #[derive(Debug)]
@@ -26,12 +27,12 @@ pub(in crate::engine) enum DirReading {
 }
 
 /// The partition directories of all log dirs.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(in crate::engine) struct Discovered {
     /// The partitions to scan and plan.
     pub(in crate::engine) targets: Vec<LogTarget>,
-    /// The log dir index and the plan of each partition that is already known to stay unchanged.
-    pub(in crate::engine) settled: Vec<(usize, PartitionPlan)>,
+    /// For each log dir, the plans of the partitions that are already known to stay unchanged.
+    pub(in crate::engine) settled: Vec<Vec<PartitionPlan>>,
 }
 
 /// The copies of each duplicate partition dir, by its log dir index and name.
@@ -39,24 +40,22 @@ type Locations = HashMap<(usize, String), Vec<(usize, String)>>;
 
 pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading]) -> Discovered {
     let places = locations(dirs);
-    let mut gathered = Discovered::default();
-    for (index, facts) in facts_of(dirs) {
+    let mut targets = Vec::new();
+    let mut settled = vec![Vec::new(); dirs.len()];
+    for (index, (dir, plans)) in dirs.iter().zip(&mut settled).enumerate() {
+        let DirReading::Facts(facts) = dir else { continue };
         for sub_dir in facts.listing.sub_dirs() {
             if matches!(sub_dir.parsed, DirName::Invalid | DirName::RemoteLogIndexCache) {
                 continue;
             }
             let target = target(spec, index, facts, &sub_dir);
             match settle(spec, facts, &target, &sub_dir, &places) {
-                Some((verdict, finding)) => {
-                    let mut plan = target.untouched(verdict);
-                    plan.findings.extend(finding);
-                    gathered.settled.push((index, plan));
-                }
-                None => gathered.targets.push(target),
+                Some(plan) => plans.push(plan),
+                None => targets.push(target),
             }
         }
     }
-    gathered
+    Discovered { targets, settled }
 }
 
 pub(in crate::engine) fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &DirFacts)> {
@@ -75,7 +74,7 @@ fn locations(dirs: &[DirReading]) -> Locations {
 }
 
 fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir) -> LogTarget {
-    let topic_partition = LogTarget::partition_of(&sub_dir.parsed);
+    let topic_partition = sub_dir.parsed.partition().cloned().unwrap_or_else(|| TopicPartition::new("", -1));
     let on_loss = spec.decisions.of(&facts.path, &sub_dir.name, &topic_partition);
     let inputs = RecoveryInputs {
         version: spec.kafka_version,
@@ -114,6 +113,7 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         parsed: sub_dir.parsed.clone(),
         inputs,
         has_left: false,
+        listing_error: None,
         entries: Vec::new(),
         not_utf8: Vec::new(),
         segments: Vec::new(),
@@ -127,65 +127,61 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
     }
 }
 
-/// Returns the verdict and the finding of a partition that needs no scan.
+/// Returns the plan of a partition that needs no scan.
 fn settle(
     spec: &PlanSpec,
     facts: &DirFacts,
     target: &LogTarget,
     sub_dir: &SubDir,
     places: &Locations,
-) -> Option<(Verdict, Option<Finding>)> {
+) -> Option<PartitionPlan> {
+    let skip = |why: &str| Some(target.untouched(Verdict::Skipped { why: why.to_owned() }));
+    let refuse = |code, cause: String, next: &str| {
+        let findings = vec![Finding::new(code, Severity::Fatal, &cause).next(next)];
+        Some(PartitionPlan { findings, ..target.untouched(Verdict::Refused { cause }) })
+    };
     // While a running broker finishes a move between log dirs, the partition can appear in both. So duplicates are
     // reported here only if the broker is stopped.
     if spec.beside == LogDirUse::Nobody
         && let Some(others) = places.get(&(target.dir_index, target.dir_name.clone()))
     {
-        return Some(duplicate(spec, target, others));
+        let next = "Compare both copies. After a log dir failure, move away the newer, empty one.";
+        return refuse(FindingCode::DuplicatePartition, duplicate_text(spec, target, others), next);
     }
     if target.parsed.is_cluster_metadata() {
-        let why = "metadata log; Kafka reads it in full at every startup".to_owned();
-        return Some((Verdict::Skipped { why }, None));
+        return skip("metadata log; Kafka reads it in full at every startup");
     }
     if spec.truncation.is_some() && target.inputs.truncation.is_none() {
-        let why = "not truncated".to_owned();
-        return Some((Verdict::Skipped { why }, None));
+        return skip("not truncated");
     }
     if let Some(selection) = &spec.selection
         && !target.parsed.partition().is_some_and(|partition| selection.contains(partition))
     {
-        let why = "not selected".to_owned();
-        return Some((Verdict::Skipped { why }, None));
+        return skip("not selected");
     }
-    let foreign = if !sub_dir.is_utf8 {
-        Some("The directory name is not UTF-8, so it cannot be a topic's.".to_owned())
-    } else if target.parsed.is_too_new_for(spec.kafka_version) {
-        Some(format!("Kafka {} does not know -stray directories, and exits at startup.", spec.kafka_version))
-    } else {
-        None
-    };
-    if let Some(cause) = foreign {
-        let finding = Finding::new(FindingCode::ForeignName, Severity::Fatal, cause.clone())
-            .next("Move the directory out of the log dir.");
-        return Some((Verdict::Refused { cause }, Some(finding)));
+    let refuse_name = |cause| refuse(FindingCode::ForeignName, cause, "Move the directory out of the log dir.");
+    if !sub_dir.is_utf8 {
+        return refuse_name("The directory name is not UTF-8, so it cannot be a topic's.".to_owned());
+    }
+    let version = spec.kafka_version;
+    if target.parsed.is_too_new_for(version) {
+        return refuse_name(format!("Kafka {version} does not know -stray directories, and exits at startup."));
     }
     let error = facts.unreadable.as_ref()?;
     let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, error)
         .next("Run krescue as a user who can read the log dir's checkpoints.");
-    Some((Verdict::Unreadable { cause: error.to_string() }, Some(finding)))
+    let verdict = Verdict::Unreadable { cause: error.to_string() };
+    Some(PartitionPlan { findings: vec![finding], ..target.untouched(verdict) })
 }
 
-fn duplicate(spec: &PlanSpec, target: &LogTarget, others: &[(usize, String)]) -> (Verdict, Option<Finding>) {
+fn duplicate_text(spec: &PlanSpec, target: &LogTarget, others: &[(usize, String)]) -> String {
     let paths: Vec<String> = others
         .iter()
         .filter(|(index, name)| !(*index == target.dir_index && *name == target.dir_name))
         .filter_map(|(index, name)| Some(spec.log_dirs.get(*index)?.join(name)))
         .map(|path| path.display().to_string())
         .collect();
-    let cause =
-        format!("{} is also in {}, so the broker will not start", target.inputs.topic_partition, paths.join(" and "));
-    let finding = Finding::new(FindingCode::DuplicatePartition, Severity::Fatal, cause.clone())
-        .next("Compare both copies. After a log dir failure, move away the newer, empty one.");
-    (Verdict::Refused { cause }, Some(finding))
+    format!("{} is also in {}, so the broker will not start", target.inputs.topic_partition, paths.join(" and "))
 }
 
 /// Maps the index of each duplicate log dir to the index of the first entry with the same real path.
@@ -193,14 +189,10 @@ pub(in crate::engine) fn same_dirs(log_dirs: &[PathBuf]) -> BTreeMap<usize, usiz
     let mut seen: HashMap<PathBuf, usize> = HashMap::new();
     let mut same = BTreeMap::new();
     for (index, dir) in log_dirs.iter().enumerate() {
-        let real = std::fs::canonicalize(dir).unwrap_or_else(|_| Path::new(dir).to_owned());
-        match seen.get(&real) {
-            Some(first) => {
-                same.insert(index, *first);
-            }
-            None => {
-                seen.insert(real, index);
-            }
+        let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone());
+        let first = *seen.entry(real).or_insert(index);
+        if first != index {
+            same.insert(index, first);
         }
     }
     same

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use super::bad_sectors::is_unreadable_index;
 use super::dir_plan::failed_dir_plan;
@@ -24,8 +23,8 @@ use crate::engine::{EngineError, JobEvent};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, RebuiltIndex, ScanStop, Severity};
 use crate::plan::{
-    EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, SegmentSummary, Step,
-    StepAction, StepContent, Verdict, WrongIndex,
+    EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step, StepAction, StepContent,
+    Verdict, WrongIndex,
 };
 use crate::terms::{CommandLine, FileError, Offset, Order};
 
@@ -34,44 +33,35 @@ const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::
 
 /// Plans to rebuild each index as Kafka would if it were missing (`LogSegment.recover`). Nothing is changed. A segment
 /// that cannot be scanned to its end keeps its indexes and gets a finding.
-///
-/// # Errors
-///
 /// Problems in the log dirs are not errors: an unreadable partition stays unchanged and gets a finding.
 pub(crate) fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<DraftPlan, EngineError> {
     let storage = &RealStorage;
     let context = JobContext::new(&spec.log_dirs, Box::new(|_: JobEvent| ()));
     let contents = PlanContents::new(spec.state_dir.as_deref().map(PlanStore::new));
-    let pace = ReadRateLimiter::unlimited();
+    let rate_limit = &ReadRateLimiter::unlimited();
     let reader =
-        SegmentReader { storage, context: &context, contents: &contents, pace: &pace, is_live: false, scans: None };
+        SegmentReader { storage, context: &context, contents: &contents, rate_limit, is_live: false, scans: None };
     let dirs: Vec<DirReading> = spec.log_dirs.iter().map(|path| read_dir(storage, path)).collect();
     let Discovered { targets, settled } = discover_partitions(spec, &dirs);
-    let mut by_dir: Vec<Vec<PartitionPlan>> = dirs.iter().map(|_| Vec::new()).collect();
-    let mut add = |index: usize, plan: PartitionPlan| {
-        if let Some(plans) = by_dir.get_mut(index) {
-            plans.push(plan);
-        }
-    };
-    for (index, plan) in settled {
-        add(index, skipped_plan(plan.dir_name.clone(), &plan));
-    }
+    let mut by_dir: Vec<Vec<_>> = settled.into_iter().map(|plans| plans.into_iter().map(skipped).collect()).collect();
     for mut target in targets {
         let files = files_of(wrong, &target);
         let mut plan = target.untouched(nothing());
         if files.is_empty() {
-            add(target.dir_index, skipped_plan(target.dir_name.clone(), &plan));
-            continue;
-        }
-        match storage.list(&target.path()) {
-            Ok(listed) => {
-                target.take_listing(None, listed);
-                plan = plan_rebuild(&reader, &target, &files)?;
+            plan = skipped(plan);
+        } else {
+            match storage.list(&target.path()) {
+                Ok(listed) => {
+                    target.take_listing(None, listed);
+                    plan = plan_rebuild(&reader, &target, &files)?;
+                }
+                Err(error) => plan.findings.push(unreadable(&error.file_error())),
             }
-            Err(error) => plan.findings.push(unreadable(&error.file_error())),
+            contents.keep(&mut plan);
         }
-        contents.keep(&mut plan);
-        add(target.dir_index, plan);
+        if let Some(plans) = by_dir.get_mut(target.dir_index) {
+            plans.push(plan);
+        }
     }
     let log_dirs = dirs.into_iter().zip(by_dir).zip(&spec.log_dirs);
     let log_dirs = log_dirs
@@ -80,22 +70,8 @@ pub(crate) fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Res
             DirReading::Facts(facts) => dir_plan(*facts, plans),
         })
         .collect();
-    Ok(DraftPlan {
-        plan: RecoveryPlan {
-            schema: 1,
-            act: PlanKind::Mend,
-            kafka_version: spec.kafka_version,
-            version_source: spec.version_source.clone(),
-            is_version_guessed: spec.is_version_guessed,
-            now: spec.now,
-            hand_over: HandOver::None,
-            quarantine: spec.quarantine.clone(),
-            undoes: None,
-            beside_broker: false,
-            log_dirs,
-        },
-        staging: contents.into_staging(),
-    })
+    let plan = RecoveryPlan { hand_over: HandOver::None, ..spec.plan_of(PlanKind::Mend, log_dirs) };
+    Ok(DraftPlan { plan, staging: contents.into_staging() })
 }
 
 fn read_dir(storage: &dyn Storage, path: &Path) -> DirReading {
@@ -116,8 +92,8 @@ fn nothing() -> Verdict {
 }
 
 /// Returns the plan of a partition that is not scanned.
-fn skipped_plan(dir_name: String, plan: &PartitionPlan) -> PartitionPlan {
-    PartitionPlan::of(dir_name, plan.topic_partition.clone(), nothing())
+fn skipped(plan: PartitionPlan) -> PartitionPlan {
+    PartitionPlan::of(plan.dir_name, plan.topic_partition, nothing())
 }
 
 fn unreadable(cause: &FileError) -> Finding {
@@ -141,18 +117,17 @@ fn plan_rebuild(
     target: &LogTarget,
     files: &BTreeSet<String>,
 ) -> Result<PartitionPlan, EngineError> {
-    let mut plan = target.untouched(Verdict::Mend);
-    plan.segments = target.segments.iter().map(|(base, len)| SegmentSummary::unread(*base, *len)).collect();
+    let mut plan = target.unread(Verdict::Mend);
     let mut buffer = WindowBuffer::default();
     for (base, len) in &target.segments {
-        let of_it = [FileKind::Index, FileKind::TimeIndex].map(|kind| {
+        let rewritten = [FileKind::Index, FileKind::TimeIndex].map(|kind| {
             let name = segment_file_name(*base, kind);
             let can_write =
                 target.entry(&name).map_or(kind == FileKind::TimeIndex, |file| file.kind == EntryKind::File);
             (can_write && files.contains(&name)).then_some(name)
         });
         let has_wrong_txn_index = files.contains(&segment_file_name(*base, FileKind::TxnIndex));
-        if of_it.iter().all(Option::is_none) && !has_wrong_txn_index {
+        if rewritten.iter().all(Option::is_none) && !has_wrong_txn_index {
             continue;
         }
         let scanned = scan(reader, target, *base, *len, &mut buffer);
@@ -169,23 +144,17 @@ fn plan_rebuild(
         }
         let found = match scanned {
             Ok(found) => found,
-            Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
-            Err(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause)) => {
-                plan.findings.push(unreadable(&cause));
+            Err(failure) => {
+                plan.findings.push(unreadable(&failure.into_cause()?));
                 continue;
             }
         };
         let Some(indexes) = found else {
-            plan.findings.push(
-                Finding::new(
-                    FindingCode::IndexCorrupt,
-                    Severity::Warning,
-                    "The indexes are not rebuilt because the segment itself cannot be read to its \
-                     end.",
-                )
+            let text = "The indexes are not rebuilt because the segment itself cannot be read to its end.";
+            let finding = Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text)
                 .file(segment_file_name(*base, FileKind::Log))
-                .next(format!("Repair the segment first. {} names the step.", CommandLine::preflight())),
-            );
+                .next(format!("Repair the segment first. {} names the step.", CommandLine::preflight()));
+            plan.findings.push(finding);
             continue;
         };
         if has_wrong_txn_index {
@@ -193,22 +162,16 @@ fn plan_rebuild(
             plan.steps.extend(removal_steps(target, *base, kinds));
             continue;
         }
-        for (file, bytes) in of_it.into_iter().zip(indexes) {
+        for (file, bytes) in rewritten.into_iter().zip(indexes) {
             let Some(file) = file else { continue };
             let replaces = target.entry(&file).map(|entry| entry.stamp.len);
-            plan.steps.push(Step {
-                file,
-                action: StepAction::Write { content: content(bytes), replaces },
-                quarantine: Quarantine::Keep,
-                after_sync: true,
-                reason: "rebuilt from the log".to_owned(),
-            });
+            let action = StepAction::Write { content: content(bytes), replaces };
+            let step = Step::new(file, action, Quarantine::Keep, "rebuilt from the log");
+            plan.steps.push(Step { after_sync: true, ..step });
         }
     }
-    for name in files {
-        if let PartitionFile::Segment { offset, kind: kind @ FileKind::Snapshot } = PartitionFile::parse(name) {
-            plan.steps.extend(removal_steps(target, offset, [kind].into_iter()));
-        }
+    for offset in files.iter().filter_map(|name| PartitionFile::parse(name).offset_if(FileKind::Snapshot)) {
+        plan.steps.extend(removal_steps(target, offset, [FileKind::Snapshot].into_iter()));
     }
     plan.stamps.order_by(|a, b| a.name.cmp(&b.name));
     if plan.steps.is_empty() {
@@ -251,24 +214,13 @@ fn scan(
     len: u64,
     buffer: &mut WindowBuffer,
 ) -> Result<Option<[RebuiltIndex; 2]>, ReadFailure> {
-    let request = target.scan_of(base_offset, len);
-    let dir = target.path();
-    let source = ReadSource { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
-    let scan = reader.scan(source, &request, None, buffer)?;
+    let scan = reader.scan(ReadSource::uncounted(&target.path()), &target.scan_of(base_offset, len), None, buffer)?;
     let is_whole = scan.stop == ScanStop::EndOfFile;
     Ok(is_whole.then_some([scan.offset_index, scan.time_index]))
 }
 
 /// Checks whether a finding is about an index that [`plan_indexes`] can rebuild.
 pub(crate) fn is_wrong_index(finding: &Finding) -> bool {
-    let kind = |name: &String| match PartitionFile::parse(name) {
-        PartitionFile::Segment { kind, .. } => Some(kind),
-        _ => None,
-    };
-    is_unreadable_index(finding)
-        || finding.code == FindingCode::IndexCorrupt
-            && matches!(
-                finding.file.as_ref().and_then(kind),
-                Some(FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex)
-            )
+    let kind = finding.file.as_deref().and_then(|name| PartitionFile::parse(name).kind());
+    is_unreadable_index(finding) || finding.code == FindingCode::IndexCorrupt && kind.is_some_and(FileKind::is_index)
 }

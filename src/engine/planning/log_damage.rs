@@ -97,11 +97,10 @@ impl ScannedDamage {
     /// Returns an offset in the first segment that shows a sign of damage.
     pub(in crate::engine) fn first_suspect(&self, plan: &PartitionPlan) -> Option<Offset> {
         let reported = plan.findings.iter().filter(|finding| is_sign(finding)).filter_map(segment_of);
-        let pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
-        let ends_early = pairs.filter(|(segment, next)| {
+        let ends_early = plan.segments.array_windows().filter(|[segment, next]| {
             segment.bytes == 0 || segment.next_offset.is_some_and(|end| end != next.base_offset)
         });
-        let gaps = ends_early.map(|(segment, _)| segment.base_offset);
+        let gaps = ends_early.map(|[segment, _]| segment.base_offset);
         reported.chain(gaps).chain(self.suspect).min()
     }
 
@@ -116,14 +115,10 @@ impl ScannedDamage {
         failure: ReadFailure,
         file: Option<&str>,
     ) -> Result<FileError, EngineError> {
-        match failure {
-            ReadFailure::Cancelled => Err(EngineError::Cancelled),
-            ReadFailure::Unreadable(cause) => Ok(cause),
-            ReadFailure::BadSector(cause) => {
-                self.bad_sectors.push(file.map(str::to_owned));
-                Ok(cause)
-            }
+        if matches!(failure, ReadFailure::BadSector(_)) {
+            self.bad_sectors.push(file.map(str::to_owned));
         }
+        failure.into_cause()
     }
 
     /// Adds a scan. Repeated scans and the pieces of a split segment are ignored.
@@ -192,7 +187,7 @@ impl ScannedDamage {
                 ranges.retain(|assessed| assessed.range.len == 0);
                 findings.retain(|finding| finding.code == FindingCode::SegmentMissing);
             }
-            let active = target.segments.last().map(|(base, _)| *base);
+            let active = target.active_base();
             ranges.retain(|assessed| Some(assessed.segment) != active || assessed.range.resume_offset.is_some());
             findings.retain(|finding| segment_of(finding) != active);
         }
@@ -306,7 +301,7 @@ impl DamageReport<'_> {
 
     /// Returns records for verification's other findings about files, and marks their damage as surviving startup.
     fn damaged_files(&self, plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<DamageRecord> {
-        let active = self.target.segments.last().map(|(base, _)| *base);
+        let active = self.target.active_base();
         let mut records = Vec::new();
         for finding in plan.findings.iter_mut().filter(|finding| finding.damage.is_none()) {
             let base = segment_of(finding);
@@ -423,9 +418,9 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
             plan.findings
                 .retain(|finding| !(BASE_OFFSET_SYMPTOMS.contains(&finding.code) && segment_of(finding) == Some(base)));
         }
-        let known = plan.findings.iter_mut().find(|finding| {
-            !is_base_offset && finding.file.as_ref() == Some(&file) && finding.position == Some(place.position)
-        });
+        let is_here =
+            |finding: &Finding| finding.file.as_ref() == Some(&file) && finding.position == Some(place.position);
+        let known = plan.findings.iter_mut().find(|finding| !is_base_offset && is_here(finding));
         let fate = match (scanned.read.get(&base), &known) {
             (Some(ReadFor::Verification), _) => CorruptBatchFate::Unread,
             // Recovery counts records where it truncates; verification does not.
@@ -437,13 +432,10 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
             Some(known) => *known = place_finding(&place, &file, fate, Some(known.clone())),
             None => plan.findings.push(place_finding(&place, &file, fate, None)),
         }
-        if let Some(readings) = scanned.readings.get(&(base, place.position.0)) {
-            let mut findings = plan.findings.iter_mut();
-            let finding = findings
-                .rfind(|finding| finding.file.as_ref() == Some(&file) && finding.position == Some(place.position));
-            if let Some(finding) = finding {
-                finding.text = format!("{} Here, {readings}.", finding.text);
-            }
+        if let Some(readings) = scanned.readings.get(&(base, place.position.0))
+            && let Some(finding) = plan.findings.iter_mut().rfind(|finding| is_here(finding))
+        {
+            finding.text = format!("{} Here, {readings}.", finding.text);
         }
         added.push((base, place));
     }
@@ -483,9 +475,9 @@ fn segment_of(finding: &Finding) -> Option<Offset> {
 
 /// Checks whether the findings or the ends of the segments give a reason for an assessment.
 fn has_signs(plan: &PartitionPlan) -> bool {
-    let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
+    let mut pairs = plan.segments.array_windows();
     plan.findings.iter().any(is_sign)
-        || pairs.any(|(segment, next)| segment.next_offset.is_some_and(|end| end != next.base_offset))
+        || pairs.any(|[segment, next]| segment.next_offset.is_some_and(|end| end != next.base_offset))
 }
 
 fn lost_segment_finding(found: &AssessedRange) -> Finding {
@@ -500,15 +492,8 @@ fn lost_segment_finding(found: &AssessedRange) -> Finding {
 }
 
 fn next_repair() -> String {
-    format!(
-        "Stop the broker and run {}, which names the repair. Until then, move \
-     consumers past the damage.",
-        CommandLine::preflight()
-    )
-}
-
-fn next_if_truncated() -> String {
-    format!("Run {} to see what would be lost and choose a repair.", CommandLine::recover())
+    let preflight = CommandLine::preflight();
+    format!("Stop the broker and run {preflight}, which names the repair. Until then, move consumers past the damage.")
 }
 
 /// What startup does with a corrupt batch.
@@ -549,7 +534,9 @@ fn place_finding(place: &DamagedPlace, file: &str, fate: CorruptBatchFate, known
     };
     let mut finding = known.unwrap_or_else(|| {
         let next = match fate {
-            CorruptBatchFate::Truncated => next_if_truncated(),
+            CorruptBatchFate::Truncated => {
+                format!("Run {} to see what would be lost and choose a repair.", CommandLine::recover())
+            }
             CorruptBatchFate::Unread | CorruptBatchFate::NotReached => next_repair(),
         };
         located(code, place, file).loses(place.len, None).next(next)
@@ -559,19 +546,15 @@ fn place_finding(place: &DamagedPlace, file: &str, fate: CorruptBatchFate, known
     let damage = Damage { survives_startup: fate == CorruptBatchFate::Unread, ..place.damage };
     let outcome = match (fate, finding.lost_records) {
         (CorruptBatchFate::Truncated, Some(_)) => {
-            " Kafka would truncate the segment here and delete the valid records after it.".to_owned()
+            " Kafka would truncate the segment here and delete the valid records after it."
         }
-        (CorruptBatchFate::Truncated, None) => " Kafka would truncate the segment here.".to_owned(),
-        (CorruptBatchFate::Unread, _) => {
-            " Kafka does not check this segment at startup, and consumers fail here.".to_owned()
-        }
-        (CorruptBatchFate::NotReached, _) => String::new(),
+        (CorruptBatchFate::Truncated, None) => " Kafka would truncate the segment here.",
+        (CorruptBatchFate::Unread, _) => " Kafka does not check this segment at startup, and consumers fail here.",
+        (CorruptBatchFate::NotReached, _) => "",
     };
     let resume = match (damage.resume_offset, fate) {
         (Some(offset), CorruptBatchFate::Unread) => format!("They can resume at offset {offset}."),
-        (Some(offset), _) => {
-            format!("Valid records resume at offset {offset}.")
-        }
+        (Some(offset), _) => format!("Valid records resume at offset {offset}."),
         (None, CorruptBatchFate::Truncated) => {
             format!("No valid batch was found after it, so new records will start at offset {}.", damage.first_offset)
         }
@@ -633,10 +616,7 @@ fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan, bad_sectors: &[Op
         _ => false,
     };
     for finding in plan.findings.iter_mut().filter(is_repairable) {
-        let name = &target.dir_name;
-        finding.next = format!(
-            "With the broker stopped, run {} to repair only the damage.",
-            CommandLine::salvage().partition(name)
-        );
+        let salvage = CommandLine::salvage().partition(&target.dir_name);
+        finding.next = format!("With the broker stopped, run {salvage} to repair only the damage.");
     }
 }

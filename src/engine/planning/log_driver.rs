@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use super::log_damage::{ReadFor, ScannedDamage};
@@ -17,11 +17,11 @@ use crate::engine::job::worker_pool::WorkerPool;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
 use crate::engine::read::process_crash::SkippableSegment;
-use crate::engine::read::segment_file::SegmentFile;
+use crate::engine::read::segment_file::{SegmentFile, read_epoch_checkpoint};
 use crate::engine::{EngineError, JobEvent};
 use crate::log::{
-    Finding, FindingCode, FullReadReason, OffsetIndexSearch, ReplayedEvents, ScanStop, SegmentScan, Severity, Shortcut,
-    may_correct,
+    CutSearch, Finding, FindingCode, FullReadReason, NextOffsetWalk, OffsetIndexSearch, ReplayedEvents, ScanStop,
+    SegmentScan, Severity, Shortcut, SplitWalk, may_correct,
 };
 use crate::plan::PartitionPlan;
 use crate::plan::recovery::{Need, Recovery, ReplayRequest, ScanRequest};
@@ -51,11 +51,7 @@ impl LogDriver<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, EngineError> {
         let dir = self.target.path();
-        let unknown = AtomicU64::new(0);
-        let wanted = AtomicBool::new(false);
-        let counters = self.reader.context.dir(self.target.dir_index);
-        let source =
-            ReadSource { dir: &dir, counter: counters.map_or(&unknown, |dir| &dir.bytes_done), abandoned: &wanted };
+        let source = ReadSource::counted(&dir, self.reader.context, self.target.dir_index);
         let mut plan = match self.recover(source, damage, buffer) {
             Ok(plan) => plan,
             Err(failure) => {
@@ -66,8 +62,7 @@ impl LogDriver<'_> {
         if self.reading == Reading::Everything {
             self.read_the_rest(source, &mut plan, damage, buffer)?;
         } else {
-            let source = ReadSource { counter: &unknown, ..source };
-            self.check_log_end(source, &plan, damage, buffer)?;
+            self.check_log_end(ReadSource::uncounted(&dir), &plan, damage, buffer)?;
         }
         Ok(plan)
     }
@@ -123,7 +118,7 @@ impl LogDriver<'_> {
                     damage.add(self.target, request, &scan, ReadFor::Verification);
                     // A running broker adds epochs while its active segment is scanned.
                     if epochs.is_none() || later.is_empty() {
-                        epochs = log_verify::read_epochs(self.reader, self.target);
+                        epochs = read_epoch_checkpoint(self.reader.storage, source.dir, limits::INDEX);
                     }
                     damage.has_signs |= log_verify::take_scan(self.reader, self.target, plan, &scan, epochs.as_deref());
                 }
@@ -271,24 +266,23 @@ impl LogDriver<'_> {
     ) -> Result<PartitionPlan, ReadFailure> {
         let target = self.target;
         let mut ahead = ScansAhead::new(self, ScanDepth::Rebuild);
-        // The progress total includes only the segment scans, whose size is known from the listing. Other reads go to a
-        // dummy counter.
-        let unplanned = ReadSource { counter: &AtomicU64::new(0), ..source };
+        // The progress total includes only the segment scans, whose size is known from the listing.
+        let unplanned = ReadSource::uncounted(source.dir);
         let mut recovery = Recovery::new(target.dir_name.clone(), target.entries.clone(), target.inputs.clone())
-            .tiered(target.is_tiered)
-            .protecting_acknowledged(target.protects_acknowledged)
-            .with_proof(target.proof)
             .reading_ahead(self.ahead);
+        recovery.is_tiered = target.is_tiered;
+        recovery.protects_acknowledged = target.protects_acknowledged;
+        recovery.proof = target.proof;
         loop {
             match recovery.next() {
-                Need::Read { file } => {
+                Need::Read(file) => {
                     let path = source.dir.join(&file);
                     let bytes = match read_whole(self.reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()) {
                         Ok(bytes) => Some(bytes),
                         Err(error) if error.is_not_found() => None,
                         Err(error) => return Err(error.into()),
                     };
-                    recovery.supply_file(&file, bytes);
+                    recovery.supply_file(file, bytes);
                 }
                 Need::Scan(requests) => {
                     let base = requests.first().map(|request| request.base_offset);
@@ -307,27 +301,31 @@ impl LogDriver<'_> {
                 }
                 Need::Replay(request) => {
                     let replayed = self.replay(unplanned, &request, buffer)?;
-                    recovery.supply_replay(&request, replayed);
+                    recovery.supply_replay(request, replayed);
                 }
                 Need::Walk(request) => {
-                    let walked = self.reader.walk(unplanned, &request, buffer)?;
-                    recovery.supply_walk(&request, walked);
+                    let walk = NextOffsetWalk::new(request.lookup, request.log.len, request.search, request.until);
+                    let walk = self.reader.parse(unplanned, &request.log, walk, buffer)?;
+                    recovery.supply_walk(request, walk.finish());
                 }
                 Need::Cut(request) => {
-                    let found = self.reader.cut(unplanned, &request, buffer)?;
-                    recovery.supply_cut(&request, found);
+                    let from = (request.from, request.timestamps_from);
+                    let search = CutSearch::new(request.log.len, request.target, from, request.search);
+                    let search = self.reader.parse(unplanned, &request.log, search, buffer)?;
+                    recovery.supply_cut(request, search.finish());
                 }
                 Need::Lookup(request) => {
                     let path = source.dir.join(&request.file);
                     let bytes = read_whole(self.reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes())?;
                     let len = usize::try_from(request.len).unwrap_or(usize::MAX);
                     let bytes = bytes.get(..len).unwrap_or(&bytes);
-                    let index = OffsetIndexSearch::new(bytes, request.base_offset);
-                    recovery.supply_lookup(&request, index.lookup(request.offset));
+                    let position = OffsetIndexSearch::new(bytes, request.base_offset).lookup(request.offset);
+                    recovery.supply_lookup(request, position);
                 }
                 Need::Split(request) => {
-                    let split = self.reader.split(unplanned, &request, buffer)?;
-                    recovery.supply_split(&request, split);
+                    let walk = SplitWalk::new(request.log.len, request.limits, request.indexing);
+                    let walk = self.reader.parse(unplanned, &request.log, walk, buffer)?;
+                    recovery.supply_split(request, walk.finish());
                 }
                 Need::Done => return Ok(recovery.finish_plan()),
             }
@@ -383,13 +381,8 @@ impl ScanTask {
             task: self,
             result: Some(Err(ReadFailure::Unreadable(FileError::other("the scan of a segment crashed")))),
         };
-        let unknown = AtomicU64::new(0);
-        let counters = reader.context.dir(self.dir_index);
-        let source = ReadSource {
-            dir: &self.dir,
-            counter: counters.map_or(&unknown, |dir| &dir.bytes_done),
-            abandoned: &self.abandoned,
-        };
+        let counted = ReadSource::counted(&self.dir, reader.context, self.dir_index);
+        let source = ReadSource { abandoned: &self.abandoned, ..counted };
         guard.result = Some(self.depth.scan(reader, source, &self.request, self.shortcut.as_ref(), buffer));
     }
 
@@ -486,8 +479,7 @@ impl<'a> ScansAhead<'a> {
         let Some(task) = task.filter(|task| task.request == *first) else {
             return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
         };
-        let pool = self.driver.pool;
-        let volume = self.driver.volume;
+        let LogDriver { pool, volume, .. } = *self.driver;
         if pool.dequeue_scan(volume, |other| Arc::ptr_eq(other, &task)).is_some() {
             return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
         }
@@ -532,8 +524,7 @@ impl Drop for ScansAhead<'_> {
     /// Cancels the scans that are no longer needed, such as those after a truncation point.
     fn drop(&mut self) {
         self.abandoned.store(true, Ordering::Relaxed);
-        let pool = self.driver.pool;
-        let volume = self.driver.volume;
+        let LogDriver { pool, volume, .. } = *self.driver;
         while pool.dequeue_scan(volume, |other| self.is_ours(other)).is_some() {}
     }
 }

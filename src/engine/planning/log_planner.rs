@@ -14,7 +14,7 @@ use super::bad_sectors::{check_indexes, salvage_with_gaps};
 use super::log_damage::{DamageReport, ScannedDamage, not_recorded_finding};
 use super::log_driver::{LogDriver, PlanPool};
 use super::log_target::{LogTarget, remove_temp_step};
-use super::plan_spec::{LogDirUse, PlanSpec, Reading};
+use super::plan_spec::{PlanSpec, Reading};
 use super::reuse::may_be_planned_again;
 use super::scan_cache::{PartitionCache, ScanCache};
 use crate::disk::{DiskError, RealStorage, Storage, WindowBuffer};
@@ -31,12 +31,11 @@ use crate::log::{Finding, FindingCode, FullReadReason, OffsetGap, Severity};
 use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
 use crate::plan::loss::has_lost_tail;
 use crate::plan::preflight::{MISSING_ID_IS_STRAY, is_index_lost};
-use crate::plan::{EntryKind, OnLoss, PartitionPlan, SegmentSummary, Verdict, verify_segments};
+use crate::plan::{EntryKind, OnLoss, PartitionPlan, Verdict, verify_segments};
+use crate::plan::recovery::WRITE_TOPIC_ID;
 use crate::terms::{FileError, Offset, Order};
 
-const WRITE_TOPIC_ID: &str =
-    "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe.";
-
+const MOVE_FILE_OUT: &str = "Move the file out of the partition directory.";
 /// How often a partition is read before its changing segments are left unchecked.
 const MAX_READS: usize = 3;
 
@@ -56,18 +55,17 @@ pub(in crate::engine) struct LogPlanner<'a> {
 }
 
 impl LogPlanner<'_> {
-    /// Returns the partition's plan. `failure` is the error of the partition's listing. The partition is read again if
-    /// a plan that skipped batches or used a saved scan finds a serious problem, or if a running broker changed its
-    /// segments meanwhile.
+    /// Returns the partition's plan. The partition is read again if a plan that skipped batches or used a saved scan
+    /// finds a serious problem, or if a running broker changed its segments meanwhile.
     pub(in crate::engine) fn plan(
         &self,
         target: &mut LogTarget,
-        failure: Option<&FileError>,
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, EngineError> {
         let _span = tracing::trace_span!(target: "engine", "partition", dir = ?target.path()).entered();
         self.emit_state(target, LogState::Scanning, None);
-        let may_change = self.reader.is_live && failure.is_none();
+        let is_listed = target.listing_error.is_none();
+        let may_change = self.reader.is_live && is_listed;
         let reads_batches = self.spec.reading != Reading::Structure;
         let mut reads = 0;
         let mut earlier = Vec::new();
@@ -90,7 +88,7 @@ impl LogPlanner<'_> {
                 target.refuse_shortcuts(FullReadReason::Damage);
             }
             let cache = self.cache.of(target);
-            let mut plan = match failure.cloned() {
+            let mut plan = match target.listing_error.clone() {
                 Some(cause) => damage.give_up(target, cause),
                 None if reads_batches => self.read(target, &cache, &mut damage, buffer)?,
                 None => plan_structure(target),
@@ -110,7 +108,7 @@ impl LogPlanner<'_> {
                 && (reads_batches || !plan.findings.is_empty())
                 && drop_outdated(target, &mut plan, &mut damage, &mut earlier);
             if !is_outdated || reads >= MAX_READS {
-                let plan = self.report(target, plan, &damage, failure.is_none());
+                let plan = self.report(target, plan, &damage, is_listed);
                 if !self.reader.is_live && may_be_planned_again(&plan) {
                     self.cache.keep(target, cache);
                 }
@@ -210,19 +208,13 @@ impl LogPlanner<'_> {
 
 /// Inspects a partition from file names and sizes only. The plan has the segments and the findings, but no steps.
 fn plan_structure(target: &LogTarget) -> PartitionPlan {
-    let why = "not scanned yet".to_owned();
-    let mut plan = target.untouched(Verdict::Skipped { why });
-    let segments = &target.segments;
-    let first_read = first_read(target, segments);
-    plan.segments = segments
-        .iter()
-        .map(|(base_offset, bytes)| SegmentSummary {
-            scanned: first_read.is_some_and(|first| *base_offset >= first),
-            ..SegmentSummary::unread(*base_offset, *bytes)
-        })
-        .collect();
+    let mut plan = target.unread(Verdict::Skipped { why: "not scanned yet".to_owned() });
+    let first_read = first_read(target);
+    for segment in &mut plan.segments {
+        segment.scanned = first_read.is_some_and(|first| segment.base_offset >= first);
+    }
     plan.scan_bytes = target.scan_estimate;
-    plan.findings = structure_findings(target, segments);
+    plan.findings = structure_findings(target);
     plan
 }
 
@@ -245,70 +237,47 @@ fn is_harmless(plan: &PartitionPlan) -> bool {
 }
 
 /// Returns the base offset of the first segment that startup scans.
-fn first_read(target: &LogTarget, segments: &[(Offset, u64)]) -> Option<Offset> {
+fn first_read(target: &LogTarget) -> Option<Offset> {
     if target.inputs.is_clean() || matches!(target.parsed, DirName::Delete(_)) {
         return None;
     }
     let point = target.inputs.recovery_point_or_zero();
-    let at_point = segments.iter().rfind(|(base, _)| *base <= point);
-    at_point.or(segments.first()).map(|(base, _)| *base)
+    let at_point = target.segments.iter().rfind(|(base, _)| *base <= point);
+    at_point.or(target.segments.first()).map(|(base, _)| *base)
 }
 
-fn structure_findings(target: &LogTarget, segments: &[(Offset, u64)]) -> Vec<Finding> {
-    let names: BTreeSet<&str> = target.entries.iter().map(|entry| entry.stamp.name.as_str()).collect();
-    let bases: BTreeSet<Offset> = segments.iter().map(|(base, _)| *base).collect();
+fn structure_findings(target: &LogTarget) -> Vec<Finding> {
+    let has_segment = |base: Offset| target.segments.binary_search_by_key(&base, |segment| segment.0).is_ok();
     let mut findings = Vec::new();
     for entry in target.entries.iter().filter(|entry| entry.kind == EntryKind::File) {
-        let name = entry.stamp.name.as_str();
-        findings.extend(match PartitionFile::parse(name) {
-            PartitionFile::Deleted | PartitionFile::Cleaned { .. } | PartitionFile::Swap { .. } => Some(
-                Finding::new(
-                    FindingCode::Leftover,
-                    Severity::Routine,
-                    "Stale file from a deletion, compaction or split. Kafka will complete or \
-                     delete it at startup.",
-                )
-                .file(name),
-            ),
-            PartitionFile::Segment { offset, kind } if kind.is_index() && !bases.contains(&offset) => Some(
-                Finding::new(
-                    FindingCode::IndexOrphaned,
-                    Severity::Routine,
-                    "This index has no segment. Kafka will delete it at startup.",
-                )
-                .file(name),
-            ),
-            PartitionFile::BadNumber => Some(
-                Finding::new(
-                    FindingCode::Refused,
-                    Severity::Fatal,
-                    "The broker will not start: the file name has no offset where Kafka expects \
-                     one.",
-                )
-                .file(name)
-                .next("Move the file out of the partition directory."),
-            ),
-            _ => None,
-        });
-    }
-    for (base, _) in segments {
-        for (kind, code, text) in [
-            (
-                FileKind::Index,
-                FindingCode::IndexMissing,
-                "The offset index is missing. Kafka will scan the whole segment at startup.",
-            ),
-            (
-                FileKind::TimeIndex,
-                FindingCode::TimeIndexMissing,
-                "The time index is missing. Below the recovery point, Kafka will create an empty \
-                 one.",
-            ),
-        ] {
-            let name = segment_file_name(*base, kind);
-            if !names.contains(name.as_str()) {
-                findings.push(Finding::new(code, Severity::Warning, text).file(name));
+        let finding = match PartitionFile::parse(&entry.stamp.name) {
+            PartitionFile::Deleted | PartitionFile::Cleaned { .. } | PartitionFile::Swap { .. } => {
+                let text =
+                    "Stale file from a deletion, compaction or split. Kafka will complete or delete it at startup.";
+                Finding::new(FindingCode::Leftover, Severity::Routine, text)
             }
+            PartitionFile::Segment { offset, kind } if kind.is_index() && !has_segment(offset) => {
+                let text = "This index has no segment. Kafka will delete it at startup.";
+                Finding::new(FindingCode::IndexOrphaned, Severity::Routine, text)
+            }
+            PartitionFile::BadNumber => {
+                let text = "The broker will not start: the file name has no offset where Kafka expects one.";
+                Finding::new(FindingCode::Refused, Severity::Fatal, text).next(MOVE_FILE_OUT)
+            }
+            _ => continue,
+        };
+        findings.push(finding.file(&entry.stamp.name));
+    }
+    for &(base, _) in &target.segments {
+        let missing =
+            |kind, code, text| Finding::new(code, Severity::Warning, text).file(segment_file_name(base, kind));
+        if !target.has(base, FileKind::Index) {
+            let text = "The offset index is missing. Kafka will scan the whole segment at startup.";
+            findings.push(missing(FileKind::Index, FindingCode::IndexMissing, text));
+        }
+        if !target.has(base, FileKind::TimeIndex) {
+            let text = "The time index is missing. Below the recovery point, Kafka will create an empty one.";
+            findings.push(missing(FileKind::TimeIndex, FindingCode::TimeIndexMissing, text));
         }
     }
     findings.extend(metadata_finding(target));
@@ -320,23 +289,16 @@ fn metadata_finding(target: &LogTarget) -> Option<Finding> {
     if matches!(target.parsed, DirName::Delete(_) | DirName::Stray(_)) {
         return None;
     }
-    let stamp = target.entries.iter().map(|entry| &entry.stamp).find(|stamp| stamp.name == PARTITION_METADATA);
-    let finding =
-        |severity, text: &str| Finding::new(FindingCode::PartitionMetadata, severity, text).file(PARTITION_METADATA);
-    match stamp {
-        Some(stamp) if stamp.len == 0 => Some(
-            finding(Severity::Fatal, "The broker will not start: partition.metadata is empty.").next(WRITE_TOPIC_ID),
+    let (severity, text) = match target.entry(PARTITION_METADATA).map(|entry| entry.stamp.len) {
+        Some(1..) => return None,
+        Some(0) => (Severity::Fatal, "The broker will not start: partition.metadata is empty."),
+        None => (
+            Severity::Warning,
+            "partition.metadata is missing. A KRaft broker will treat the partition as a stray and create an empty \
+             one.",
         ),
-        Some(_) => None,
-        None => Some(
-            finding(
-                Severity::Warning,
-                "partition.metadata is missing. A KRaft broker will treat the partition as a \
-                 stray and create an empty one.",
-            )
-            .next(WRITE_TOPIC_ID),
-        ),
-    }
+    };
+    Some(Finding::new(FindingCode::PartitionMetadata, severity, text).file(PARTITION_METADATA).next(WRITE_TOPIC_ID))
 }
 
 /// Checks whether a listing failed because the partition dir was renamed, and not because its volume is gone.
@@ -364,7 +326,7 @@ pub(in crate::engine) fn changed_segments(target: &LogTarget) -> BTreeSet<Offset
         _ => None,
     };
     let mut now: BTreeMap<_, _> = listed.iter().map(|file| (file.name.as_str(), &file.stat)).collect();
-    let active = target.segments.last().map(|(base, _)| *base);
+    let active = target.active_base();
     let mut changed = BTreeSet::new();
     for then in target.entries.iter().map(|file| &file.stamp) {
         let base = base_of(&then.name);
@@ -455,7 +417,7 @@ fn finish(
     note_accepted_end(target, plan);
     note_irregular_files(target, plan);
     note_gaps(storage, spec, target, plan);
-    if matches!(spec.beside, LogDirUse::LiveBroker { .. }) {
+    if spec.is_live() {
         leave_to_the_broker(target, plan);
         return;
     }
@@ -496,8 +458,7 @@ fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &
     if spec.verify {
         return;
     }
-    let gaps = plan.segments.windows(2).filter_map(|pair| {
-        let [before, next] = pair else { return None };
+    let gaps = plan.segments.array_windows().filter_map(|[before, next]| {
         let is_whole = before.valid_bytes == Some(before.bytes);
         if !is_whole {
             return None;
@@ -513,7 +474,7 @@ fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &
 /// Drops all steps while the broker is running, and the findings that its ongoing writes can cause.
 fn leave_to_the_broker(target: &LogTarget, plan: &mut PartitionPlan) {
     plan.steps.clear();
-    let active = target.segments.last().map(|(base, _)| segment_file_name(*base, FileKind::Log));
+    let active = target.active_base().map(|base| segment_file_name(base, FileKind::Log));
     plan.findings.retain(|finding| {
         let of_active = finding.file.is_some() && finding.file == active;
         let tail =
@@ -538,14 +499,8 @@ fn remove_temp_files(target: &LogTarget, plan: &mut PartitionPlan) {
     }
     for leftover in &target.temp_files {
         plan.stamps.push(leftover.clone());
-        plan.findings.push(
-            Finding::new(
-                FindingCode::Leftover,
-                Severity::Routine,
-                "An interrupted krescue run left this file half-written.",
-            )
-            .file(leftover.name.clone()),
-        );
+        let text = "An interrupted krescue run left this file half-written.";
+        plan.findings.push(Finding::new(FindingCode::Leftover, Severity::Routine, text).file(leftover.name.clone()));
     }
     // They are harmless, and deleting them would cost a clean log dir its marker.
     let may_change = match plan.verdict {
@@ -566,15 +521,9 @@ fn remove_temp_files(target: &LogTarget, plan: &mut PartitionPlan) {
 fn note_non_utf8_names(target: &LogTarget, plan: &mut PartitionPlan) {
     for file in &target.not_utf8 {
         plan.stamps.push(file.clone());
-        plan.findings.push(
-            Finding::new(
-                FindingCode::ForeignName,
-                Severity::Warning,
-                "The file name is not UTF-8. Kafka ignores the file.",
-            )
-            .file(file.name.clone())
-            .next("Move the file out of the partition directory."),
-        );
+        let text = "The file name is not UTF-8. Kafka ignores the file.";
+        let finding = Finding::new(FindingCode::ForeignName, Severity::Warning, text);
+        plan.findings.push(finding.file(file.name.clone()).next(MOVE_FILE_OUT));
     }
 }
 
@@ -600,18 +549,15 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
             // Kafka creates the time index just after a segment's first write.
             let is_active = target.segments.last().is_some_and(|segment| Some(segment.0) == base);
             let may_follow = finding.code == FindingCode::TimeIndexMissing && is_active && !target.inputs.is_clean();
-            let segment = target
-                .segments
-                .binary_search_by_key(&base, |segment| Some(segment.0))
-                .ok()
-                .and_then(|at| target.segments.get(at));
+            let at = target.segments.binary_search_by_key(&base, |segment| Some(segment.0));
+            let segment = at.ok().and_then(|at| target.segments.get(at));
             may_follow
                 || segment.is_some_and(|(_, bytes)| !is_index_lost(file, *bytes, |name| target.entry(name).is_some()))
         }
         // A roll creates the snapshot before it writes it.
         FindingCode::SnapshotCorrupt => {
             !target.inputs.is_clean()
-                && base >= target.segments.last().map(|segment| segment.0)
+                && base >= target.active_base()
                 && target.entry(file).is_some_and(|listed| listed.stamp.len == 0)
         }
         // Kafka renames the `.log` before its indexes.

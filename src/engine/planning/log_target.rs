@@ -23,8 +23,11 @@ use crate::log::{FullReadReason, SegmentContext};
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::preflight::{StartupUser, is_denied_in_partition};
 use crate::plan::recovery::{ScanRequest, SegmentLocation};
-use crate::plan::{DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict};
-use crate::terms::{Offset, TopicPartition, limits};
+use crate::plan::{
+    DirEntry, EntryKind, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, SegmentSummary, Step, StepAction,
+    Verdict,
+};
+use crate::terms::{FileError, Offset, limits};
 
 /// The suffix of krescue's temporary files. Kafka ignores them.
 pub(in crate::engine) const TEMP_SUFFIX: &str = ".krescue.tmp";
@@ -35,13 +38,8 @@ pub(in crate::engine) fn is_temp_file(entry: &ListedEntry) -> bool {
 }
 
 pub(in crate::engine) fn remove_temp_step(temp: &FileStamp) -> Step {
-    Step {
-        file: temp.name.clone(),
-        action: StepAction::Remove { len: temp.len },
-        quarantine: Quarantine::Regenerable,
-        after_sync: false,
-        reason: "left half-written by an interrupted krescue run".to_owned(),
-    }
+    let reason = "left half-written by an interrupted krescue run";
+    Step::new(&temp.name, StepAction::Remove { len: temp.len }, Quarantine::Regenerable, reason)
 }
 
 /// A partition directory with its listing and its recovery inputs.
@@ -56,6 +54,8 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) inputs: RecoveryInputs,
     /// Whether a running broker has renamed the directory since its log dir was listed.
     pub(in crate::engine) has_left: bool,
+    /// Why the directory could not be listed.
+    pub(in crate::engine) listing_error: Option<FileError>,
     /// Its entries, without krescue's temporary files.
     pub(in crate::engine) entries: Vec<DirEntry>,
     /// Files whose names are not UTF-8, in lossy form. Java's `File` cannot find them, so Kafka skips them.
@@ -92,6 +92,24 @@ pub(in crate::engine) struct LogTarget {
 impl LogTarget {
     pub(in crate::engine) fn path(&self) -> PathBuf {
         self.log_dir.join(&self.dir_name)
+    }
+
+    pub(in crate::engine) fn file_path(&self, offset: Offset, kind: FileKind) -> PathBuf {
+        self.path().join(segment_file_name(offset, kind))
+    }
+
+    pub(in crate::engine) fn active_base(&self) -> Option<Offset> {
+        self.segments.last().map(|(base, _)| *base)
+    }
+
+    /// Returns the offsets of its producer snapshots.
+    pub(in crate::engine) fn snapshot_offsets(&self) -> impl Iterator<Item = Offset> {
+        self.entries.iter().filter_map(|entry| PartitionFile::parse(&entry.stamp.name).offset_if(FileKind::Snapshot))
+    }
+
+    /// Checks whether Kafka's startup trusts the files of the segment that ends at `next`, instead of recovering it.
+    pub(in crate::engine) fn is_flushed(&self, next: Option<Offset>) -> bool {
+        self.inputs.is_clean() || next.is_some_and(|next| next <= self.inputs.recovery_point_or_zero())
     }
 
     /// Returns the entry with this name. The entries are sorted by name.
@@ -174,13 +192,11 @@ impl LogTarget {
             // Kafka lists snapshots with a different API, and such a name makes its startup fail.
             if !entry.is_utf8 && !stamp.name.ends_with(".snapshot") {
                 self.not_utf8.push(stamp);
-                continue;
-            }
-            if is_own {
+            } else if is_own {
                 self.temp_files.push(stamp);
-                continue;
+            } else {
+                self.entries.push(DirEntry { kind: plan_kind(entry.stat.kind), stamp });
             }
-            self.entries.push(DirEntry { kind: plan_kind(entry.stat.kind), stamp });
         }
         self.segments = self.find_segments();
         self.scan_estimate = self.scanned_at_startup().map(|(_, len)| len).sum();
@@ -197,15 +213,9 @@ impl LogTarget {
     }
 
     fn find_segments(&self) -> Vec<(Offset, u64)> {
-        let mut segments: Vec<(Offset, u64)> = self
-            .entries
-            .iter()
-            .filter(|entry| entry.kind == crate::plan::EntryKind::File)
-            .filter_map(|entry| match PartitionFile::parse(&entry.stamp.name) {
-                PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.stamp.len)),
-                _ => None,
-            })
-            .collect();
+        let files = self.entries.iter().filter(|entry| entry.kind == EntryKind::File).map(|entry| &entry.stamp);
+        let segment = |file: &FileStamp| Some((PartitionFile::parse(&file.name).offset_if(FileKind::Log)?, file.len));
+        let mut segments: Vec<(Offset, u64)> = files.filter_map(segment).collect();
         segments.sort();
         segments
     }
@@ -261,8 +271,7 @@ impl LogTarget {
             return reads;
         }
         let Some(scans) = scans else { return reads };
-        let paths =
-            self.scanned_at_startup().map(|(base, _)| self.path().join(segment_file_name(*base, FileKind::Log)));
+        let paths = self.scanned_at_startup().map(|(base, _)| self.file_path(*base, FileKind::Log));
         let covered: u64 = paths.map(|path| scans.covered_bytes(&path)).sum();
         ReadSize::of(self.scan_estimate.saturating_sub(covered) + covered / BYTES_PER_INDEX_BYTE)
     }
@@ -279,16 +288,17 @@ impl LogTarget {
         }
     }
 
-    /// Returns the partition in a directory name, or a placeholder with an empty topic if there is none.
-    pub(in crate::engine) fn partition_of(parsed: &DirName) -> TopicPartition {
-        parsed.partition().cloned().unwrap_or_else(|| TopicPartition::new("", -1))
+    /// Returns a plan without steps that lists the segments as unread.
+    pub(in crate::engine) fn unread(&self, verdict: Verdict) -> PartitionPlan {
+        let segments = self.segments.iter().map(|(base, len)| SegmentSummary::unread(*base, *len)).collect();
+        PartitionPlan { segments, ..self.untouched(verdict) }
     }
 }
 
-pub(in crate::engine) fn plan_kind(kind: DiskEntryKind) -> crate::plan::EntryKind {
+pub(in crate::engine) fn plan_kind(kind: DiskEntryKind) -> EntryKind {
     match kind {
-        DiskEntryKind::File => crate::plan::EntryKind::File,
-        DiskEntryKind::Dir => crate::plan::EntryKind::Dir,
-        DiskEntryKind::Other => crate::plan::EntryKind::Other,
+        DiskEntryKind::File => EntryKind::File,
+        DiskEntryKind::Dir => EntryKind::Dir,
+        DiskEntryKind::Other => EntryKind::Other,
     }
 }

@@ -2,14 +2,15 @@
 //!
 //! Damage there produces findings but no steps, because Kafka leaves those segments unchanged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::SegmentReader;
+use crate::engine::read::segment_file::read_epoch_checkpoint;
 use crate::engine::retention::{WrongAge, read_index};
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
-use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
+use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::zeros::len_before_zeros;
 use crate::format::{offset_index, time_index, txn_index};
 use crate::log::{Finding, FindingCode, ProducerEvent, ScanStop, SegmentScan, Severity, is_stray_dir};
@@ -22,14 +23,10 @@ const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
 /// Returns scan requests for the segments that recovery did not read.
 pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> Vec<ScanRequest> {
-    let read: BTreeMap<Offset, bool> =
-        plan.segments.iter().map(|segment| (segment.base_offset, segment.scanned)).collect();
-    target
-        .verified_segments()
-        .copied()
-        .filter(|(base, _)| read.get(base) != Some(&true))
-        .map(|(base_offset, len)| target.scan_of(base_offset, len))
-        .collect()
+    let scanned = plan.segments.iter().filter(|segment| segment.scanned);
+    let scanned: BTreeSet<Offset> = scanned.map(|segment| segment.base_offset).collect();
+    let unread = target.verified_segments().filter(|(base, _)| !scanned.contains(base));
+    unread.map(|&(base, len)| target.scan_of(base, len)).collect()
 }
 
 /// Adds a verification scan's summary and findings to the plan. Returns whether the time index or the transaction index
@@ -41,19 +38,8 @@ pub(in crate::engine) fn take_scan(
     scan: &SegmentScan,
     epochs: Option<&[EpochEntry]>,
 ) -> bool {
-    let summary = SegmentSummary {
-        base_offset: scan.base_offset,
-        next_offset: Some(scan.next_offset),
-        bytes: scan.file_len,
-        valid_bytes: Some(scan.valid_up_to.0),
-        batches: scan.batches,
-        records: scan.records,
-        largest_timestamp: scan.largest_timestamp.map(|(timestamp, _)| timestamp),
-        scanned: false,
-        shortcut: None,
-    };
-    let place = plan.segments.binary_search_by_key(&scan.base_offset, |segment| segment.base_offset);
-    match place {
+    let summary = SegmentSummary::of_scan(scan);
+    match plan.segments.binary_search_by_key(&scan.base_offset, |segment| segment.base_offset) {
         Ok(known) => {
             if let Some(known) = plan.segments.get_mut(known) {
                 *known = summary;
@@ -73,7 +59,7 @@ pub(in crate::engine) fn take_scan(
     plan.findings.append(&mut of_indexes);
     plan.findings.extend(epochs.and_then(|known| epoch_finding(known, target, scan)));
     // Kafka ends the time index with the largest timestamp when it closes a segment.
-    let is_closed = target.segments.last().map(|(base, _)| *base) != Some(scan.base_offset);
+    let is_closed = target.active_base() != Some(scan.base_offset);
     let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
     (is_closed || target.inputs.is_clean()) && target.has(scan.base_offset, FileKind::TimeIndex) && last_time != largest
         || !lists_aborts(reader, target, scan)
@@ -87,9 +73,7 @@ fn age_finding(target: &LogTarget, scan: &SegmentScan, last_time: Option<Timesta
     }
     let base = scan.base_offset;
     let next = target.segments.get(target.segments.partition_point(|(other, _)| *other <= base));
-    let is_flushed =
-        target.inputs.is_clean() || next.is_some_and(|(next, _)| *next <= target.inputs.recovery_point_or_zero());
-    if !is_flushed || scan.stop != ScanStop::EndOfFile {
+    if !target.is_flushed(next.map(|(next, _)| *next)) || scan.stop != ScanStop::EndOfFile {
         return None;
     }
     let (newest, _) = scan.largest_timestamp?;
@@ -119,17 +103,17 @@ pub(in crate::engine) fn is_contradicted(reader: &SegmentReader<'_>, target: &Lo
     let snapshot = target.snapshot(reader.storage, scan.next_offset);
     let mut producers = snapshot.iter().flatten().filter(|producer| producer.last_offset >= base);
     producers.any(|producer| ends.get(&producer.producer_id) != Some(&(producer.last_offset, producer.last_sequence)))
-        || read_epochs(reader, target).is_some_and(|epochs| epoch_finding(&epochs, target, scan).is_some())
+        || read_epoch_checkpoint(reader.storage, &target.path(), limits::INDEX)
+            .is_some_and(|epochs| epoch_finding(&epochs, target, scan).is_some())
 }
 
 /// Checks whether the `.txnindex` has exactly one entry for each ABORT marker.
 fn lists_aborts(reader: &SegmentReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
-    let name = segment_file_name(scan.base_offset, FileKind::TxnIndex);
-    let bytes = target.entry(&name).map(|_| {
-        let limit = limits::PRODUCER_SNAPSHOT.bytes();
-        read_whole(reader.storage, &target.path().join(&name), limit).unwrap_or_default()
-    });
-    let bytes = bytes.unwrap_or_default();
+    let mut bytes = Vec::new();
+    if target.has(scan.base_offset, FileKind::TxnIndex) {
+        let path = target.file_path(scan.base_offset, FileKind::TxnIndex);
+        bytes = read_whole(reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()).unwrap_or_default();
+    }
     let entries = txn_index::decode(&bytes);
     scan.signs.aborts.as_ref().is_some_and(|aborts| {
         aborts.len() == bytes.len() / txn_index::ENTRY_LEN
@@ -179,13 +163,6 @@ fn log_finding(scan: &SegmentScan) -> Option<Finding> {
     )
 }
 
-/// Reads the leader epoch checkpoint. A malformed one is reported by the code that loads it.
-pub(in crate::engine) fn read_epochs(reader: &SegmentReader<'_>, target: &LogTarget) -> Option<Vec<EpochEntry>> {
-    let path = target.path().join(LEADER_EPOCH_CHECKPOINT);
-    let bytes = read_whole(reader.storage, &path, limits::INDEX.bytes()).ok()?;
-    leader_epoch_checkpoint::parse(&bytes).ok()
-}
-
 /// Compares the batches' leader epochs with the checkpoint, which followers use to find where their logs diverge.
 fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -> Option<Finding> {
     let log_start = target.inputs.log_start_or_zero();
@@ -225,20 +202,18 @@ fn index_findings(
     last_time: &mut Option<Timestamp>,
 ) -> impl Iterator<Item = Finding> {
     // A crash leaves the active segment's indexes at full size, with zeros after the last entry.
-    let last_base = target.segments.last().map(|(base, _)| *base);
-    let is_active = last_base == Some(scan.base_offset);
+    let is_active = target.active_base() == Some(scan.base_offset);
     [FileKind::Index, FileKind::TimeIndex].into_iter().filter_map(move |kind| {
         let name = segment_file_name(scan.base_offset, kind);
         let path = target.path().join(&name);
-        let read = |path: &std::path::Path| {
-            // After a clean shutdown, Kafka takes trailing zeros for entries.
-            if is_active && !target.inputs.is_clean() {
-                return read_index(reader.storage, path);
-            }
-            read_whole(reader.storage, path, limits::INDEX.bytes())
+        // After a clean shutdown, Kafka takes trailing zeros for entries.
+        let read = if is_active && !target.inputs.is_clean() {
+            read_index(reader.storage, &path)
+        } else {
+            read_whole(reader.storage, &path, limits::INDEX.bytes())
         };
         let mut cause = None;
-        let problem = match read(&path) {
+        let problem = match read {
             Ok(bytes) if kind == FileKind::Index => {
                 let bytes = entries(&bytes, is_active, offset_index::ENTRY_LEN);
                 offset_index_problem(bytes, scan).or_else(|| {
@@ -278,7 +253,6 @@ fn entries(bytes: &[u8], is_active: bool, entry_len: usize) -> &[u8] {
 }
 
 fn offset_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)> {
-    let odd = odd_length(bytes, offset_index::ENTRY_LEN);
     let mut before: Option<offset_index::OffsetEntry> = None;
     for (number, entry) in offset_index::decode(bytes).enumerate() {
         let rises = before
@@ -295,11 +269,10 @@ fn offset_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String
         }
         before = Some(entry);
     }
-    odd
+    odd_length(bytes, offset_index::ENTRY_LEN)
 }
 
 fn time_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)> {
-    let odd = odd_length(bytes, time_index::ENTRY_LEN);
     let mut before: Option<time_index::TimeEntry> = None;
     for (number, entry) in time_index::decode(bytes).enumerate() {
         let rises = before
@@ -319,7 +292,7 @@ fn time_index_problem(bytes: &[u8], scan: &SegmentScan) -> Option<(u64, String)>
         }
         before = Some(entry);
     }
-    odd
+    odd_length(bytes, time_index::ENTRY_LEN)
 }
 
 fn odd_length(bytes: &[u8], entry_len: usize) -> Option<(u64, String)> {

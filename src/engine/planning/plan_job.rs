@@ -5,6 +5,7 @@
 //! permission or a volume is nearly full.
 
 use std::collections::BTreeMap;
+use std::iter::zip;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -43,8 +44,8 @@ use crate::format::file_name::{FileKind, META_PROPERTIES, segment_file_name};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{StartupUser, most_needed, startup_obstacles};
-use crate::plan::{LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StopState};
-use crate::terms::{FileError, Timestamp};
+use crate::plan::{LogDirPlan, OnLoss, PartitionPlan, PlanKind, StopState};
+use crate::terms::Timestamp;
 
 /// The interval for forwarding buffered events.
 const TICK: Duration = Duration::from_millis(50);
@@ -140,12 +141,12 @@ pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
 
 /// Starts to plan, and reads only what `sources` do not have yet.
 pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Result<PlanHandle, EngineError> {
-    if spec.beside != LogDirUse::Nobody || sources.stored.is_none() {
+    if spec.is_live() || sources.stored.is_none() {
         let state_dir = if spec.records_damage { spec.damage_state_dir.as_deref() } else { None };
         sources.stored = state_dir.map(ScanStore::bypassed).map(Arc::new);
     }
     // A running broker replaces files during a long read, so remembered bytes would not match later listings.
-    if spec.beside != LogDirUse::Nobody && spec.reading != Reading::Structure {
+    if spec.is_live() && spec.reading != Reading::Structure {
         sources.storage = Arc::new(RealStorage);
     }
     let (sender, events) = mpsc::channel();
@@ -164,14 +165,17 @@ pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Resul
             std::thread::scope(|scope| {
                 scope.spawn(move || forward_events(&buffered, &sender, &ended));
                 let _end = end;
-                let made = build_plan(&*sources.storage, &spec, &shared, &sources)?;
+                let plan = |sources: &PlanSources| {
+                    ScanJob { spec: &spec, context: &shared, storage: &*sources.storage, sources }.run()
+                };
+                let made = plan(&sources)?;
                 if !sources.stored.as_ref().is_some_and(|stored| stored.check_disk(&made.plan)) {
                     return Ok(made);
                 }
                 drop(made);
                 shared.restart_counters();
                 (sources.cache, sources.earlier, sources.crash_witness) = (Arc::default(), None, None);
-                build_plan(&*sources.storage, &spec, &shared, &sources)
+                plan(&sources)
             })
         })
         .map_err(|error| DiskError::new(DiskAction::Create, &PathBuf::from("a thread"), error))?;
@@ -181,7 +185,7 @@ pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Resul
 /// Makes a plan in this thread, reading through `storage`; for tests.
 pub fn plan_here(storage: &dyn Storage, spec: &PlanSpec) -> Result<DraftPlan, EngineError> {
     let context = JobContext::new(&spec.log_dirs, Box::new(|_| ()));
-    build_plan(storage, spec, &context, &PlanSources::default())
+    ScanJob { spec, context: &context, storage, sources: &PlanSources::default() }.run()
 }
 
 /// Forwards events in batches. Waking the listener for each event would cost more than planning a small partition.
@@ -205,15 +209,6 @@ pub(in crate::engine) fn panic_text(panic: &(dyn std::any::Any + Send)) -> Strin
         .map(|text| (*text).to_owned())
         .or_else(|| panic.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "no message".to_owned())
-}
-
-fn build_plan(
-    storage: &dyn Storage,
-    spec: &PlanSpec,
-    context: &JobContext,
-    sources: &PlanSources,
-) -> Result<DraftPlan, EngineError> {
-    ScanJob { spec, context, storage, sources }.run()
 }
 
 /// Estimates how many bytes a recovery would read if the broker were stopped now; `None` if it would skip none.
@@ -259,23 +254,19 @@ impl ScanJob<'_> {
         let dirs = self.read_dirs()?;
         let Discovered { mut targets, settled } = discover_partitions(self.spec, &dirs);
         // The rate limit, and not the disk, is what a scan of a running broker waits for.
-        let is_limited = self.is_live() && self.spec.reading != Reading::Structure;
+        let is_limited = self.spec.is_live() && self.spec.reading != Reading::Structure;
         let default_threads = if is_limited { NonZeroUsize::new(cores()) } else { None };
         let threads = self.spec.threads.or(default_threads);
-        let volumes = Volumes::of(
-            dirs.iter().map(|dir| match dir {
-                DirReading::Facts(facts) => facts.volume.as_ref(),
-                DirReading::Failed(_) => None,
-            }),
-            threads,
-        );
+        let volumes = dirs.iter().map(|dir| match dir {
+            DirReading::Facts(facts) => facts.volume.as_ref(),
+            DirReading::Failed(_) => None,
+        });
+        let volumes = Volumes::of(volumes, threads);
         let earlier = self.sources.earlier.as_ref();
-        let reusable = earlier.map(|earlier| Reusable::new(earlier, self.spec, &dirs));
-        let reusable = reusable.unwrap_or_default();
-        let failures = self.list(&mut targets, &volumes, &reusable)?;
+        let reusable = earlier.map_or_default(|earlier| Reusable::new(earlier, self.spec, &dirs));
+        self.list(&mut targets, &volumes, &reusable)?;
         self.set_totals(&targets, &settled, &reusable);
-        let unread = targets.iter().filter(|target| reusable.find(target).is_none());
-        let unread = unread.count();
+        let unread = targets.iter().filter(|target| reusable.find(target).is_none()).count();
         if !matches!(self.spec.reading, Reading::Structure) && unread > 0 && !self.context.is_trial {
             let partitions = counted(unread, "partition");
             let log_dirs = counted(dirs.len(), "log dir");
@@ -290,29 +281,18 @@ impl ScanJob<'_> {
             PlanUse::Apply => PlanContents::new(self.spec.state_dir.as_deref().map(PlanStore::new)),
             PlanUse::Report | PlanUse::Trial => PlanContents::discarding(),
         };
-        let planned = self.plan(&mut targets, &failures, &volumes, &contents, &reusable)?;
+        let planned = self.plan(&mut targets, &volumes, &contents, &reusable)?;
         self.context.settle_totals();
         let log_dirs = self.assemble(dirs, &targets, planned, settled);
         self.context.enter(Phase::Ended);
-        let plan = RecoveryPlan {
-            undoes: None,
-            beside_broker: false,
-            schema: 1,
-            act: if truncates {
-                PlanKind::Truncate
-            } else if self.spec.salvage.is_standalone {
-                PlanKind::Salvage
-            } else {
-                PlanKind::Recover
-            },
-            kafka_version: self.spec.kafka_version,
-            version_source: self.spec.version_source.clone(),
-            is_version_guessed: self.spec.is_version_guessed,
-            now: self.spec.now,
-            hand_over: self.spec.hand_over,
-            quarantine: self.spec.quarantine.clone(),
-            log_dirs,
+        let act = if truncates {
+            PlanKind::Truncate
+        } else if self.spec.salvage.is_standalone {
+            PlanKind::Salvage
+        } else {
+            PlanKind::Recover
         };
+        let plan = self.spec.plan_of(act, log_dirs);
         if !self.context.is_trial {
             log_planning_end(self.spec, &plan, self.context.progress().bytes().0, started.elapsed());
         }
@@ -359,56 +339,48 @@ impl ScanJob<'_> {
         }
     }
 
-    /// Lists each target's directory. Returns an error or `None` for each target, in order.
-    fn list(
-        &self,
-        targets: &mut [LogTarget],
-        volumes: &Volumes,
-        reusable: &Reusable<'_>,
-    ) -> Result<Vec<Option<FileError>>, EngineError> {
-        let may_skip = self.spec.reading == Reading::AsBoot && !self.is_live() && self.spec.truncation.is_none();
+    /// Lists the directories of the targets on the worker threads.
+    fn list(&self, targets: &mut [LogTarget], volumes: &Volumes, reusable: &Reusable<'_>) -> Result<(), EngineError> {
+        let may_skip = self.spec.reading == Reading::AsBoot && !self.spec.is_live() && self.spec.truncation.is_none();
         let proof = if may_skip { self.sources.crash_witness.clone().map(CrashProof::new) } else { None };
-        let slots: Vec<Mutex<(&mut LogTarget, Option<FileError>)>> =
-            targets.iter_mut().map(|target| Mutex::new((target, None))).collect();
-        let pool = volumes.worker_pool::<()>(slots.iter().map(|slot| (lock(slot).0.dir_index, ReadSize::Small)));
+        let pool = volumes.worker_pool::<()>(targets.iter().map(|target| (target.dir_index, ReadSize::Small)));
+        let targets: Vec<_> = targets.iter_mut().map(Mutex::new).collect();
         self.with_workers(volumes, &pool, |_| {
             while let Some((work, _permit)) = pool.next() {
                 if self.context.is_cancelled() {
                     pool.stop();
                 }
-                let WorkerTask::Log(number) = work else { continue };
-                if let Some(slot) = slots.get(number) {
-                    let mut slot = lock(slot);
-                    if !reusable.needs_listing(slot.0) {
-                        continue;
-                    }
-                    let path = slot.0.path();
-                    match self.storage.list(&path) {
-                        Ok(listed) => {
-                            // The directory's own mode matters only if the broker's user can be denied access.
-                            let user = slot.0.broker_user.as_ref();
-                            let dir = user.and_then(|_| self.storage.stat(&path).ok());
-                            slot.0.take_listing(dir.as_ref(), listed);
-                            slot.0.reads = self.expected_reads(slot.0);
-                            if !slot.0.has_named_repair
-                                && let Some(proof) = &proof
-                            {
-                                slot.0.shortcuts = proof.shortcuts(self.storage, slot.0);
-                            }
-                        }
-                        Err(error) if self.is_live() && has_left(slot.0, &error) => {
-                            slot.0.has_left = true;
-                        }
-                        Err(error) => slot.1 = Some(error.file_error()),
-                    }
+                if let WorkerTask::Log(number) = work
+                    && let Some(mut target) = targets.get(number).map(lock)
+                    && reusable.needs_listing(&target)
+                {
+                    self.list_target(&mut target, proof.as_ref());
                 }
             }
         })?;
-        self.context.check()?;
-        Ok(slots.into_iter().map(|slot| slot.into_inner().unwrap_or_else(PoisonError::into_inner).1).collect())
+        self.context.check()
     }
 
-    fn set_totals(&self, targets: &[LogTarget], settled: &[(usize, PartitionPlan)], reusable: &Reusable<'_>) {
+    fn list_target(&self, target: &mut LogTarget, proof: Option<&CrashProof>) {
+        let path = target.path();
+        match self.storage.list(&path) {
+            Ok(listed) => {
+                // The directory's own mode matters only if the broker's user can be denied access.
+                let dir = if target.broker_user.is_some() { self.storage.stat(&path).ok() } else { None };
+                target.take_listing(dir.as_ref(), listed);
+                target.reads = self.expected_reads(target);
+                if !target.has_named_repair
+                    && let Some(proof) = proof
+                {
+                    target.shortcuts = proof.shortcuts(self.storage, target);
+                }
+            }
+            Err(error) if self.spec.is_live() && has_left(target, &error) => target.has_left = true,
+            Err(error) => target.listing_error = Some(error.file_error()),
+        }
+    }
+
+    fn set_totals(&self, targets: &[LogTarget], settled: &[Vec<PartitionPlan>], reusable: &Reusable<'_>) {
         for target in targets {
             let bytes = match self.spec.reading {
                 Reading::Structure => 0,
@@ -424,10 +396,10 @@ impl ScanJob<'_> {
                 counters.bytes_total.fetch_add(bytes, Ordering::Relaxed);
             }
         }
-        for (index, _) in settled {
-            if let Some(counters) = self.context.dir(*index) {
-                counters.logs_total.fetch_add(1, Ordering::Relaxed);
-                counters.logs_done.fetch_add(1, Ordering::Relaxed);
+        for (index, plans) in settled.iter().enumerate() {
+            if let Some(counters) = self.context.dir(index) {
+                counters.logs_total.fetch_add(plans.len() as u64, Ordering::Relaxed);
+                counters.logs_done.fetch_add(plans.len() as u64, Ordering::Relaxed);
             }
         }
     }
@@ -436,12 +408,11 @@ impl ScanJob<'_> {
     fn plan(
         &self,
         targets: &mut [LogTarget],
-        failures: &[Option<FileError>],
         volumes: &Volumes,
         contents: &PlanContents,
         reusable: &Reusable<'_>,
     ) -> Result<Vec<Vec<PartitionPlan>>, EngineError> {
-        let pace = match self.spec.beside {
+        let rate_limit = match self.spec.beside {
             LogDirUse::Nobody => ReadRateLimiter::limited(self.sources.bytes_per_second),
             LogDirUse::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
         };
@@ -449,9 +420,9 @@ impl ScanJob<'_> {
             storage: self.storage,
             context: self.context,
             contents,
-            pace: &pace,
+            rate_limit: &rate_limit,
             scans: self.sources.stored.as_deref(),
-            is_live: self.is_live(),
+            is_live: self.spec.is_live(),
         };
         let pool: PlanPool = volumes.worker_pool(targets.iter().map(|target| (target.dir_index, target.reads)));
         let state_dir = self.spec.damage_state_dir.as_deref();
@@ -489,8 +460,7 @@ impl ScanJob<'_> {
                                 store: store.as_ref(),
                                 skipped: skipped.as_ref(),
                             };
-                            let failure = failures.get(number).and_then(Option::as_ref);
-                            log_planner.plan(&mut target, failure, buffer).ok()
+                            log_planner.plan(&mut target, buffer).ok()
                         };
                         if let Some(mut plan) = planned_log {
                             target.give_listing_to(&mut plan);
@@ -510,48 +480,32 @@ impl ScanJob<'_> {
         &self,
         dirs: Vec<DirReading>,
         targets: &[LogTarget],
-        mut by_dir: Vec<Vec<PartitionPlan>>,
-        settled: Vec<(usize, PartitionPlan)>,
+        planned: Vec<Vec<PartitionPlan>>,
+        settled: Vec<Vec<PartitionPlan>>,
     ) -> Vec<LogDirPlan> {
-        for (index, plan) in settled {
-            if let Some(plans) = by_dir.get_mut(index) {
-                plans.push(plan);
-            }
-        }
-        let obstacles =
-            if self.is_live() { Vec::new() } else { find_obstacles(self.storage, self.spec, &dirs, targets) };
-        let paths = self.spec.log_dirs.iter().cloned();
-        dirs.into_iter()
-            .zip(by_dir)
-            .zip(paths)
-            .map(|((dir, plans), path)| {
-                let plan = match dir {
-                    DirReading::Failed(finding) => failed_dir_plan(path, finding),
-                    DirReading::Facts(mut facts) => {
-                        let bytes = plans.iter().map(|plan| plan.scan_bytes).sum();
-                        if !self.is_live() {
-                            let stopped = stop_finding(&facts, plans.len(), bytes);
-                            facts.findings.extend(stopped);
-                            let ours = obstacles.iter().filter(|(dir, _)| *dir == facts.path);
-                            facts.findings.extend(ours.map(|(_, finding)| finding.clone()));
-                        }
-                        dir_plan(self.spec, *facts, plans)
+        let is_stopped = !self.spec.is_live();
+        let obstacles = if is_stopped { find_obstacles(self.storage, self.spec, &dirs, targets) } else { Vec::new() };
+        let mut log_dirs = Vec::new();
+        for ((dir, path), (mut plans, settled)) in zip(zip(dirs, &self.spec.log_dirs), zip(planned, settled)) {
+            plans.extend(settled);
+            let plan = match dir {
+                DirReading::Failed(finding) => failed_dir_plan(path.clone(), finding),
+                DirReading::Facts(mut facts) => {
+                    if is_stopped {
+                        let stopped = stop_finding(&facts, &plans);
+                        facts.findings.extend(stopped);
+                        let ours = obstacles.iter().filter(|(dir, _)| *dir == facts.path);
+                        facts.findings.extend(ours.map(|(_, finding)| finding.clone()));
                     }
-                };
-                for finding in &plan.findings {
-                    self.context.emit(JobEvent::Finding {
-                        log_dir: plan.path.clone(),
-                        dir_name: None,
-                        finding: finding.clone(),
-                    });
+                    dir_plan(self.spec, *facts, plans)
                 }
-                plan
-            })
-            .collect()
-    }
-
-    fn is_live(&self) -> bool {
-        matches!(self.spec.beside, LogDirUse::LiveBroker { .. })
+            };
+            for finding in plan.findings.iter().cloned() {
+                self.context.emit(JobEvent::Finding { log_dir: plan.path.clone(), dir_name: None, finding });
+            }
+            log_dirs.push(plan);
+        }
+        log_dirs
     }
 
     /// Estimates from its listing how much the plan of a partition reads.
@@ -572,7 +526,7 @@ impl ScanJob<'_> {
         work: impl Fn(&mut WindowBuffer) + Sync,
     ) -> Result<(), EngineError> {
         let run = || {
-            if self.is_live() {
+            if self.spec.is_live() {
                 become_idle_reader();
             }
             work(&mut WindowBuffer::default());

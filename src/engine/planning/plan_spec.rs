@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::engine::salvage::spec::SalvageSpec;
 use crate::engine::store::skipped_store::SkippedSegment;
 use crate::format::file_name::DirName;
-use crate::plan::{HandOver, OnLoss, RecoveryConfig, ReplicaEvidence, TruncationTarget};
+use crate::plan::{
+    HandOver, LogDirPlan, OnLoss, PlanKind, RecoveryConfig, RecoveryPlan, ReplicaEvidence, TruncationTarget,
+};
 use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 /// How much of each partition is read.
@@ -53,12 +55,7 @@ pub struct Decisions {
 
 impl Decisions {
     /// Returns the choice for one partition directory.
-    pub(in crate::engine) fn of(
-        &self,
-        log_dir: &std::path::Path,
-        dir_name: &str,
-        partition: &TopicPartition,
-    ) -> OnLoss {
+    pub(in crate::engine) fn of(&self, log_dir: &Path, dir_name: &str, partition: &TopicPartition) -> OnLoss {
         let by_dir = self.by_dir.get(&(log_dir.to_owned(), dir_name.to_owned()));
         let by_partition = self.by_partition.get(partition);
         by_dir.or(by_partition).copied().unwrap_or(self.others)
@@ -191,6 +188,27 @@ impl PlanSpec {
             let base = segment.base_offset;
             let bases = self.verified_bases.entry(segment.log_dir.join(&segment.dir_name)).or_insert(base..=base);
             *bases = base.min(*bases.start())..=base.max(*bases.end());
+        }
+    }
+
+    pub(in crate::engine) fn is_live(&self) -> bool {
+        self.beside != LogDirUse::Nobody
+    }
+
+    /// Returns the plan that consists of `log_dirs`.
+    pub(in crate::engine) fn plan_of(&self, act: PlanKind, log_dirs: Vec<LogDirPlan>) -> RecoveryPlan {
+        RecoveryPlan {
+            schema: 1,
+            act,
+            kafka_version: self.kafka_version,
+            version_source: self.version_source.clone(),
+            is_version_guessed: self.is_version_guessed,
+            now: self.now,
+            hand_over: self.hand_over,
+            quarantine: self.quarantine.clone(),
+            undoes: None,
+            beside_broker: false,
+            log_dirs,
         }
     }
 }

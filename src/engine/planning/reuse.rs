@@ -9,11 +9,11 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use super::discover::DirReading;
+use super::discover::{DirReading, facts_of};
 use super::log_target::LogTarget;
-use super::plan_spec::{LogDirUse, PlanSpec, Reading};
+use super::plan_spec::{PlanSpec, Reading};
 use crate::log::{Finding, FindingCode};
-use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
+use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, StepAction, Verdict};
 use crate::terms::Order;
 
 /// The result of an earlier scan.
@@ -36,20 +36,16 @@ pub(in crate::engine) struct Reusable<'a> {
 impl<'a> Reusable<'a> {
     pub(in crate::engine) fn new(earlier: &'a EarlierScan, spec: &PlanSpec, dirs: &[DirReading]) -> Self {
         let plan = &earlier.plan;
-        let is_same_kind = plan.act == PlanKind::Recover
-            && plan.undoes.is_none()
+        let is_same_kind = plan.is_recovery()
             && plan.kafka_version == spec.kafka_version
             && spec.truncation.is_none()
             && spec.reading == Reading::AsBoot
-            && spec.beside == LogDirUse::Nobody;
+            && !spec.is_live();
         let mut plans = HashMap::new();
         if !is_same_kind {
             return Self { plans, is_for_gate: earlier.is_for_gate };
         }
-        for (index, dir) in dirs.iter().enumerate() {
-            let DirReading::Facts(facts) = dir else {
-                continue;
-            };
+        for (index, facts) in facts_of(dirs) {
             let unchanged = plan
                 .log_dirs
                 .iter()

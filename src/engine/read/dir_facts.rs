@@ -42,7 +42,6 @@ const MAX_META_BYTES: u64 = 64 << 10;
 pub(in crate::engine) struct DirFacts {
     /// The path as the operator gave it.
     pub(in crate::engine) path: PathBuf,
-    /// Whether the last shutdown was clean.
     pub(in crate::engine) stop: StopState,
     pub(in crate::engine) listing: LogDirListing,
     /// The volume; `None` if it cannot be determined.
@@ -165,38 +164,25 @@ impl DirFacts {
             "Every partition starts at its first segment and deleted records come back",
             "Restore the file from its .tmp copy if that is intact. Otherwise delete it.",
         );
-        let high_watermarks = self.checkpoint(storage, HIGH_WATERMARK_CHECKPOINT);
-        self.high_watermarks = high_watermarks.unwrap_or_else(|problem| {
-            self.findings.push(
-                problem
-                    .finding(
-                        HIGH_WATERMARK_CHECKPOINT,
-                        "The log dir goes offline when its first partition is assigned",
-                        "Partitions stay unassigned although the broker appears to have started",
-                    )
-                    .next(
-                        "Delete the file before you start the broker. High watermarks then start \
-                         at 0 until the leaders update them.",
-                    ),
-            );
-            OffsetCheckpoint::default()
-        });
-        let cleaner_offsets = self.checkpoint(storage, CLEANER_CHECKPOINT);
-        self.cleaner_offsets = cleaner_offsets.unwrap_or_else(|problem| {
-            self.findings.push(
-                problem
-                    .finding(
-                        CLEANER_CHECKPOINT,
-                        "The log dir goes offline",
-                        "The log cleaner crashes while the broker appears healthy",
-                    )
-                    .next(
-                        "Delete the file before you start the broker. Compaction then starts over \
-                         once.",
-                    ),
-            );
-            OffsetCheckpoint::default()
-        });
+        match self.checkpoint(storage, HIGH_WATERMARK_CHECKPOINT) {
+            Ok(checkpoint) => self.high_watermarks = checkpoint,
+            Err(problem) => {
+                let if_io = "The log dir goes offline when its first partition is assigned";
+                let if_number = "Partitions stay unassigned although the broker appears to have started";
+                let next = "Delete the file before you start the broker. High watermarks then start at 0 until the \
+                    leaders update them.";
+                self.findings.push(problem.finding(HIGH_WATERMARK_CHECKPOINT, if_io, if_number).next(next));
+            }
+        }
+        match self.checkpoint(storage, CLEANER_CHECKPOINT) {
+            Ok(checkpoint) => self.cleaner_offsets = checkpoint,
+            Err(problem) => {
+                let if_io = "The log dir goes offline";
+                let if_number = "The log cleaner crashes while the broker appears healthy";
+                let next = "Delete the file before you start the broker. Compaction then starts over once.";
+                self.findings.push(problem.finding(CLEANER_CHECKPOINT, if_io, if_number).next(next));
+            }
+        }
     }
 
     /// Reads a checkpoint that affects the recovery of every partition.
@@ -229,54 +215,34 @@ impl DirFacts {
     }
 
     fn check_entry_names(&mut self, storage: &dyn Storage) {
-        let mut findings = Vec::new();
-        let log_dir = |severity, text: String| Finding::new(FindingCode::LogDir, severity, text);
+        let log_dir = |severity, text: &str| Finding::new(FindingCode::LogDir, severity, text);
         if self.listing.is_empty() {
-            findings.push(
-                log_dir(
-                    Severity::Fatal,
-                    "The log dir is empty. A broker that was already formatted will not start.".to_owned(),
-                )
-                .next(format!(
-                    "Check that the volume is mounted before you format anything. {} has the steps for a new volume.",
-                    CommandLine::preflight()
-                )),
+            let text = "The log dir is empty. A broker that was already formatted will not start.";
+            let next = format!(
+                "Check that the volume is mounted before you format anything. {} has the steps for a new volume.",
+                CommandLine::preflight()
             );
+            self.findings.push(log_dir(Severity::Fatal, text).next(next));
         } else if !self.listing.has_meta_properties() {
-            findings.push(
-                log_dir(Severity::Warning, "meta.properties is missing. A KRaft broker will not start.".to_owned())
-                    .next("Check that this is the right directory and that its volume is mounted."),
-            );
+            let text = "meta.properties is missing. A KRaft broker will not start.";
+            let next = "Check that this is the right directory and that its volume is mounted.";
+            self.findings.push(log_dir(Severity::Warning, text).next(next));
         } else if self.listing.file(META_PROPERTIES).is_some_and(|stat| stat.len == 0) {
-            findings.push(
-                log_dir(Severity::Fatal, "meta.properties is empty. The broker will not start.".to_owned())
-                    .file(META_PROPERTIES)
-                    .next(
-                        "Restore the file from another log dir of this broker, with this dir's \
-                     directory.id.",
-                    ),
+            let text = "meta.properties is empty. The broker will not start.";
+            let next = "Restore the file from another log dir of this broker, with this dir's directory.id.";
+            self.findings.push(log_dir(Severity::Fatal, text).file(META_PROPERTIES).next(next));
+        }
+        for dir in self.listing.sub_dirs().filter(|dir| dir.parsed == DirName::Invalid) {
+            let path = self.path.join(&dir.name);
+            let text = format!(
+                "The broker will not start: Found directory {}, '{}' is not in the form of topic-partition or \
+                 topic-partition.uniqueId-delete (if marked for deletion).",
+                path.display(),
+                dir.name
             );
+            let finding = Finding::new(FindingCode::ForeignName, Severity::Fatal, text);
+            self.findings.push(finding.file(dir.name).next(invalid_dir_advice(storage, &path)));
         }
-        for dir in self.listing.sub_dirs() {
-            if dir.parsed == DirName::Invalid {
-                findings.push(
-                    Finding::new(
-                        FindingCode::ForeignName,
-                        Severity::Fatal,
-                        format!(
-                            "The broker will not start: Found directory {0}, '{1}' is not in the \
-                             form of topic-partition or topic-partition.uniqueId-delete (if \
-                             marked for deletion).",
-                            self.path.join(&dir.name).display(),
-                            dir.name
-                        ),
-                    )
-                    .next(invalid_dir_advice(storage, &self.path.join(&dir.name)))
-                    .file(dir.name),
-                );
-            }
-        }
-        self.findings.append(&mut findings);
     }
 }
 
@@ -285,16 +251,11 @@ fn invalid_dir_advice(storage: &dyn Storage, dir: &Path) -> &'static str {
     if dir.file_name().is_none_or(|name| name != "lost+found") {
         return "Move the directory out of the log dir.";
     }
-    match storage.list(dir) {
-        Ok(entries) if entries.is_empty() => {
-            "Remove the empty directory with rmdir. e2fsck creates it again, so also move \
-             log.dirs to a subdirectory."
-        }
-        _ => {
-            "Move log.dirs to a subdirectory. Do not delete this directory: it may contain files \
-             that fsck recovered."
-        }
+    if storage.list(dir).is_ok_and(|entries| entries.is_empty()) {
+        return "Remove the empty directory with rmdir. e2fsck creates it again, so also move log.dirs to a \
+                subdirectory.";
     }
+    "Move log.dirs to a subdirectory. Do not delete this directory: it may contain files that fsck recovered."
 }
 
 /// The reason why a checkpoint is unusable.

@@ -1,6 +1,6 @@
 //! Hashes and compares byte ranges of files, and detects zeros and holes.
 
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::path::Path;
 
 use ring::digest::{Context, SHA256};
@@ -107,26 +107,15 @@ pub(in crate::engine) fn same_bytes(
     let mut buffer_a = vec![0; WINDOW];
     let mut buffer_b = vec![0; WINDOW];
     let mut done = 0;
-    let mut compare = |done: &mut u64| -> Result<ControlFlow<bool>, DiskError> {
-        let ours = read(&*file_a, a, &mut buffer_a, from_a + *done, from_a + len)?;
-        let theirs = read(&*file_b, b, &mut buffer_b, from_b + *done, from_b + len)?;
-        *done += ours.len() as u64;
-        Ok(if ours != theirs || ours.is_empty() {
-            ControlFlow::Break(false)
-        } else if *done == len {
-            ControlFlow::Break(true)
-        } else {
-            ControlFlow::Continue(())
-        })
-    };
-    if len == 0 {
-        return Ok(true);
-    }
-    loop {
-        if let ControlFlow::Break(same) = compare(&mut done)? {
-            return Ok(same);
+    while done < len {
+        let ours = read(&*file_a, a, &mut buffer_a, from_a + done, from_a + len)?;
+        let theirs = read(&*file_b, b, &mut buffer_b, from_b + done, from_b + len)?;
+        if ours != theirs || ours.is_empty() {
+            return Ok(false);
         }
+        done += ours.len() as u64;
     }
+    Ok(true)
 }
 
 /// Reads from `position` into `buffer`, but not past `until`.

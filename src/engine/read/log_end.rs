@@ -63,13 +63,9 @@ pub(crate) fn offsets_of_dir(
     buffer: &mut WindowBuffer,
 ) -> Result<Range<Offset>, DiskError> {
     let listed = storage.list(dir)?;
-    let segments = listed.iter().filter_map(|entry| {
-        let is_file = entry.stat.kind == DiskEntryKind::File && entry.is_utf8;
-        match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment { offset, kind: FileKind::Log } if is_file => Some((offset, entry.name.as_str())),
-            _ => None,
-        }
-    });
+    let files = listed.iter().filter(|entry| entry.stat.kind == DiskEntryKind::File && entry.is_utf8);
+    let segments =
+        files.filter_map(|file| Some((PartitionFile::parse(&file.name).offset_if(FileKind::Log)?, &*file.name)));
     let segments: BTreeMap<Offset, &str> = segments.collect();
     let (Some(first), Some((last, name))) = (segments.keys().next(), segments.last_key_value()) else {
         return Ok(Offset::ZERO..Offset::ZERO);
@@ -167,7 +163,7 @@ enum NextBatch {
         next_offset: Offset,
         header: Option<BatchHeader>,
     },
-    /// It takes this many bytes to tell. The file has them.
+    /// This many bytes are needed to decide. The file has them.
     Needs(usize),
     Invalid,
 }

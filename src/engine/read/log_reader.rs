@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::process_crash::SkippableSegment;
 use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, Storage, WindowBuffer};
+use crate::engine::EngineError;
 use crate::engine::job::context::JobContext;
 use crate::engine::retention::read_index;
 use crate::engine::store::contents::PlanContents;
@@ -16,10 +17,10 @@ use crate::engine::store::scans::{ScanStore, ScanWriter};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::log::{
-    CutFound, CutSearch, Feed, FullReadReason, NextOffsetWalk, ProducerReplay, RebuiltIndex, ReplayedEvents, ScanStop,
-    SegmentParser, SegmentScan, SegmentScanner, SegmentSplit, Shortcut, SplitWalk, WalkedEnd,
+    Feed, FullReadReason, ProducerReplay, RebuiltIndex, ReplayedEvents, ScanStop, SegmentParser, SegmentScan,
+    SegmentScanner, Shortcut,
 };
-use crate::plan::recovery::{CutRequest, ReplayRequest, ScanRequest, SegmentLocation, SplitRequest, WalkRequest};
+use crate::plan::recovery::{ReplayRequest, ScanRequest, SegmentLocation};
 use crate::terms::FileError;
 
 /// Bytes that are compared at once.
@@ -39,6 +40,16 @@ pub(in crate::engine) enum ReadFailure {
     BadSector(FileError),
 }
 
+impl ReadFailure {
+    /// Returns the error of the file, or fails if the job was cancelled.
+    pub(in crate::engine) fn into_cause(self) -> Result<FileError, EngineError> {
+        match self {
+            Self::Cancelled => Err(EngineError::Cancelled),
+            Self::Unreadable(cause) | Self::BadSector(cause) => Ok(cause),
+        }
+    }
+}
+
 impl From<DiskError> for ReadFailure {
     fn from(error: DiskError) -> Self {
         let name = error.path.file_name().and_then(|name| name.to_str());
@@ -56,7 +67,7 @@ pub(in crate::engine) struct SegmentReader<'a> {
     pub(in crate::engine) storage: &'a dyn Storage,
     pub(in crate::engine) context: &'a JobContext,
     pub(in crate::engine) contents: &'a PlanContents,
-    pub(in crate::engine) pace: &'a ReadRateLimiter,
+    pub(in crate::engine) rate_limit: &'a ReadRateLimiter,
     /// Whether a broker may be using the files: the page cache is left as it is, and files may change meanwhile.
     pub(in crate::engine) is_live: bool,
     /// The stored scans. A reader whose `storage` shows other bytes than the disk must have none.
@@ -71,6 +82,21 @@ pub(in crate::engine) struct ReadSource<'a> {
     pub(in crate::engine) counter: &'a AtomicU64,
     /// Set once the result is no longer needed.
     pub(in crate::engine) abandoned: &'a AtomicBool,
+}
+
+impl<'a> ReadSource<'a> {
+    /// Returns the source of reads that count toward no progress, and are never abandoned.
+    pub(in crate::engine) fn uncounted(dir: &'a Path) -> Self {
+        static UNUSED: AtomicU64 = AtomicU64::new(0);
+        static NEVER: AtomicBool = AtomicBool::new(false);
+        Self { dir, counter: &UNUSED, abandoned: &NEVER }
+    }
+
+    /// Returns the source of reads that count toward the progress of the log dir `dir_index`.
+    pub(in crate::engine) fn counted(dir: &'a Path, context: &'a JobContext, dir_index: usize) -> Self {
+        let uncounted = Self::uncounted(dir);
+        context.dir(dir_index).map_or(uncounted, |counters| Self { counter: &counters.bytes_done, ..uncounted })
+    }
 }
 
 impl SegmentReader<'_> {
@@ -88,19 +114,16 @@ impl SegmentReader<'_> {
         let stored_bytes = scanner.position().0;
         source.counter.fetch_add(stored_bytes, Ordering::Relaxed);
         let shortcut = if stored_bytes == 0 { shortcut } else { None };
-        let tried = match shortcut {
-            Some(Ok(segment)) => Some(self.scan_skipping(source, request, segment, buffer)),
-            Some(Err(reason)) => Some(Err(*reason)),
+        let refusal = match shortcut {
+            Some(Ok(segment)) => match self.scan_skipping(source, request, segment, buffer) {
+                Ok(scan) => return Ok(self.with_compared_indexes(source, request, scan)),
+                Err(reason) => Some(reason),
+            },
+            Some(Err(reason)) => Some(*reason),
             None => None,
         };
-        let scan = match tried {
-            Some(Ok(scan)) => scan,
-            Some(Err(reason)) => SegmentScan {
-                shortcut: Some(Shortcut::Refused(reason)),
-                ..self.run_scanner(source, &request.log, scanner, writer, buffer)?
-            },
-            None => self.run_scanner(source, &request.log, scanner, writer, buffer)?,
-        };
+        let mut scan = self.run_scanner(source, &request.log, scanner, writer, buffer)?;
+        scan.shortcut = refusal.map(Shortcut::Refused);
         Ok(self.with_compared_indexes(source, request, scan))
     }
 
@@ -235,48 +258,20 @@ impl SegmentReader<'_> {
         request: &ReplayRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<ReplayedEvents, ReadFailure> {
-        let log = &request.log;
-        let search = request.search;
-        let mut replay = ProducerReplay::new(request.from, request.to, log.len, search);
-        self.feed(source, &request.log, &mut replay, buffer, |_, _| ())?;
-        Ok(replay.finish())
+        let replay = ProducerReplay::new(request.from, request.to, request.log.len, request.search);
+        Ok(self.parse(source, &request.log, replay, buffer)?.finish())
     }
 
-    /// Walks a segment's headers.
-    pub(in crate::engine) fn walk(
+    /// Feeds a parser with a segment's bytes until it is done, and returns it.
+    pub(in crate::engine) fn parse<P: SegmentParser>(
         &self,
         source: ReadSource<'_>,
-        request: &WalkRequest,
+        log: &SegmentLocation,
+        mut parser: P,
         buffer: &mut WindowBuffer,
-    ) -> Result<WalkedEnd, ReadFailure> {
-        let mut walk = NextOffsetWalk::new(request.lookup, request.log.len, request.search, request.until);
-        self.feed(source, &request.log, &mut walk, buffer, |_, _| ())?;
-        Ok(walk.finish())
-    }
-
-    /// Finds the position at which a segment is truncated.
-    pub(in crate::engine) fn cut(
-        &self,
-        source: ReadSource<'_>,
-        request: &CutRequest,
-        buffer: &mut WindowBuffer,
-    ) -> Result<CutFound, ReadFailure> {
-        let from = (request.from, request.timestamps_from);
-        let mut search = CutSearch::new(request.log.len, request.target, from, request.search);
-        self.feed(source, &request.log, &mut search, buffer, |_, _| ())?;
-        Ok(search.finish())
-    }
-
-    /// Splits a segment whose offsets overflow.
-    pub(in crate::engine) fn split(
-        &self,
-        source: ReadSource<'_>,
-        request: &SplitRequest,
-        buffer: &mut WindowBuffer,
-    ) -> Result<SegmentSplit, ReadFailure> {
-        let mut walk = SplitWalk::new(request.log.len, request.limits, request.indexing);
-        self.feed(source, &request.log, &mut walk, buffer, |_, _| ())?;
-        Ok(walk.finish())
+    ) -> Result<P, ReadFailure> {
+        self.feed(source, log, &mut parser, buffer, |_, _| ())?;
+        Ok(parser)
     }
 
     /// Feeds a parser with a segment's bytes. `skip` may move it forward before each read.
@@ -290,9 +285,9 @@ impl SegmentReader<'_> {
     ) -> Result<(), ReadFailure> {
         let path = source.dir.join(&log.file);
         let len = log.start + log.len;
-        let manner = ReadOptions { pace: self.pace, keeps_cache: self.is_live, counter: source.counter };
+        let options = ReadOptions { pace: self.rate_limit, keeps_cache: self.is_live, counter: source.counter };
         let file = self.storage.open(&path)?;
-        let mut bytes = SegmentBytes::new(file, &path, len, buffer, manner);
+        let mut bytes = SegmentBytes::new(file, &path, len, buffer, options);
         let mut needed = 0;
         let mut stalls = 0;
         loop {
@@ -310,21 +305,17 @@ impl SegmentReader<'_> {
                     path.display()
                 ))));
             }
-            match feed {
-                Feed::Done => return Ok(()),
-                Feed::More { needed: more } => {
-                    // A parser may switch phases without advancing, but only a few times.
-                    stalls = if parser.position().0 == position && more <= given { stalls + 1 } else { 0 };
-                    if stalls > MAX_STALLS {
-                        return Err(ReadFailure::Unreadable(FileError::other(format!(
-                            "{}: no progress at byte {} (a bug in krescue)",
-                            path.display(),
-                            log.start + position
-                        ))));
-                    }
-                    needed = more;
-                }
+            let Feed::More { needed: more } = feed else {
+                return Ok(());
+            };
+            // A parser may switch phases without advancing, but only a few times.
+            stalls = if parser.position().0 == position && more <= given { stalls + 1 } else { 0 };
+            if stalls > MAX_STALLS {
+                let text =
+                    format!("{}: no progress at byte {} (a bug in krescue)", path.display(), log.start + position);
+                return Err(ReadFailure::Unreadable(FileError::other(text)));
             }
+            needed = more;
         }
     }
 

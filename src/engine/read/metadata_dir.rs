@@ -22,10 +22,6 @@ const FIRST_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
 ///
 /// This changes nothing and needs no lock. Snapshots are immutable, and records that a running node appends meanwhile
 /// may or may not be in the image. Without `high_watermark`, the last records may be uncommitted.
-///
-/// # Errors
-///
-/// A directory or file cannot be read. Retry if the node may have deleted it in the meantime.
 pub fn read_metadata_dir(
     storage: &dyn Storage,
     dir: &Path,
@@ -38,16 +34,14 @@ pub fn read_metadata_dir(
 }
 
 /// Replays the records appended to `dir` since the last call; see [`FollowedDir::advance`].
-///
-/// # Errors
-///
-/// A directory or file cannot be read. Retry if the node may have deleted it in the meantime.
+/// Retry after an error, if the node may have deleted a file in the meantime.
 pub(crate) fn follow_metadata_dir<'a>(
     storage: &dyn Storage,
     dir: &Path,
     followed: &'a mut FollowedDir,
 ) -> Result<Option<&'a MetadataImage>, DiskError> {
-    followed.advance(&names(storage, dir)?, reader(storage, dir))
+    let names: Vec<_> = files(storage, dir)?.into_iter().map(|(name, _)| name).collect();
+    followed.advance(&names, reader(storage, dir))
 }
 
 /// The result of inspecting one `__cluster_metadata-0`.
@@ -75,8 +69,7 @@ pub(crate) fn inspect_metadata_dir(
         Some(folded) => Ok(Some(folded)),
         None => read_metadata_dir(storage, dir, None),
     };
-    let path = dir.to_owned();
-    (InspectedDir { path, result }, folded)
+    (InspectedDir { path: dir.to_owned(), result }, folded)
 }
 
 /// Reads every record of `dir` that is still valid. A missing directory has none.
@@ -131,11 +124,6 @@ fn files(storage: &dyn Storage, dir: &Path) -> Result<Vec<(String, u64)>, DiskEr
     let listed = storage.list(dir)?.into_iter();
     let files = listed.filter(|entry| entry.is_utf8 && entry.stat.kind == DiskEntryKind::File);
     Ok(files.map(|entry| (entry.name, entry.stat.len)).collect())
-}
-
-fn names(storage: &dyn Storage, dir: &Path) -> Result<Vec<String>, DiskError> {
-    let files = files(storage, dir)?.into_iter();
-    Ok(files.map(|(name, _)| name).collect())
 }
 
 /// Returns a function that reads ranges of the files in `dir`. It keeps the latest file open.

@@ -5,11 +5,10 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::dir_facts::read_whole;
 use super::replica_ends::topic_id;
+use super::segment_file::read_epoch_checkpoint;
 use crate::disk::Storage;
-use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile};
-use crate::format::leader_epoch_checkpoint;
+use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
 use crate::metadata::inspection::ReadableRecords;
 use crate::terms::{TopicPartition, Uuid, limits};
 
@@ -53,7 +52,8 @@ pub(crate) fn obsolete_strays(
         let is_obsolete = if let Some(topic) = records.image.topic_name(id) {
             let current = records.image.partition(&TopicPartition::new(topic, partition))?.leader_epoch.0;
             // A startup that trims a segment changes its time, but adds no epoch.
-            let epoch = last_epoch(storage, &dir);
+            let epochs = read_epoch_checkpoint(storage, &dir, limits::SMALL_FILE).unwrap_or_default();
+            let epoch = epochs.last().map(|entry| entry.epoch.0);
             let written = if epoch.is_some() { began } else { last_write };
             let mut changes = records.reassignments.get(&(id, partition))?.iter();
             changes.any(|change| {
@@ -67,11 +67,4 @@ pub(crate) fn obsolete_strays(
         is_obsolete.then_some(name)
     };
     strays.into_iter().filter_map(name_if_obsolete).collect()
-}
-
-/// Returns the last leader epoch in the checkpoint of `dir`.
-fn last_epoch(storage: &dyn Storage, dir: &Path) -> Option<i32> {
-    let path = dir.join(LEADER_EPOCH_CHECKPOINT);
-    let bytes = read_whole(storage, &path, limits::SMALL_FILE.bytes()).ok()?;
-    Some(leader_epoch_checkpoint::parse(&bytes).ok()?.last()?.epoch.0)
 }

@@ -19,7 +19,7 @@ use crate::disk::{FileTimes, MountHistory, ReadAt, Storage, Volume, VolumeSync, 
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::planning::scan_cache::lock;
 use crate::engine::retention::{last_position_before, position_before_offset, read_index};
-use crate::format::file_name::{FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile, segment_file_name};
+use crate::format::file_name::{FileKind, HIGH_WATERMARK_CHECKPOINT, segment_file_name};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::log::{CrashedSegment, FullReadReason, ScanStop, SegmentScan, SkippedPrefix};
@@ -172,7 +172,7 @@ impl CrashProof {
         if target.has(base_offset, FileKind::TxnIndex) {
             return Err(FullReadReason::Transactions);
         }
-        let path = |kind| target.path().join(segment_file_name(base_offset, kind));
+        let path = |kind| target.file_path(base_offset, kind);
         let log = times_of(&path(FileKind::Log))?;
         let index = times_of(&path(FileKind::Index))?;
         let is_copy = |file: FileTimes| file.written <= file.born + WRITE_MARGIN;
@@ -226,10 +226,7 @@ fn snapshots_of(
     if !has_first && target.segments.first().is_some_and(|(first, _)| *first != base_offset) {
         return Err(FullReadReason::Interrupted);
     }
-    let snapshots = target.entries.iter().filter_map(|entry| match PartitionFile::parse(&entry.stamp.name) {
-        PartitionFile::Segment { offset, kind: FileKind::Snapshot } => Some(offset),
-        _ => None,
-    });
+    let snapshots = target.snapshot_offsets();
     let newest = snapshots.filter(|offset| next_base.is_none_or(|next| *offset <= next)).fold(base_offset, Offset::max);
     Ok((has_first, newest))
 }

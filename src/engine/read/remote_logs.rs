@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
-use super::dir_facts::{DirFacts, read_whole};
+use super::dir_facts::DirFacts;
 use super::replica_ends::topic_id;
+use super::segment_file::read_epoch_checkpoint;
 use crate::disk::{ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
 use crate::engine::mirror::{each_batch, segments_in};
-use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT};
-use crate::format::leader_epoch_checkpoint;
+use crate::format::file_name::DirName;
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::UncheckedBatch;
 use crate::format::remote_log_metadata::{self, PartitionId, REMOTE_METADATA_TOPIC};
@@ -43,8 +43,7 @@ pub(crate) struct RemoteLogs {
 
 /// Reads the topic id and the leader epochs of the partition in `dir`. Returns `None` if either is unreadable.
 pub(crate) fn read_lineage(storage: &dyn Storage, dir: &Path) -> Option<Lineage> {
-    let bytes = read_whole(storage, &dir.join(LEADER_EPOCH_CHECKPOINT), limits::LEADER_EPOCHS.bytes()).ok()?;
-    let epochs = leader_epoch_checkpoint::parse(&bytes).ok()?;
+    let epochs = read_epoch_checkpoint(storage, dir, limits::LEADER_EPOCHS)?;
     let ascends = epochs.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset <= b.start_offset);
     let topic_id = topic_id(storage, dir)?;
     ascends.then_some(Lineage { topic_id, epochs })
@@ -55,9 +54,9 @@ pub(crate) fn read_lineage(storage: &dyn Storage, dir: &Path) -> Option<Lineage>
 /// A damaged partition of the metadata topic is ignored as a whole, because the damage may hide a deletion.
 pub(crate) fn read_remote_logs(storage: &dyn Storage, request: &RemoteLogsRequest<'_>) -> RemoteLogs {
     let mut found = RemoteLogs::default();
-    let pace = ReadRateLimiter::limited(request.bytes_per_second);
+    let rate_limit = ReadRateLimiter::limited(request.bytes_per_second);
     let counter = AtomicU64::new(0);
-    let options = ReadOptions { pace: &pace, keeps_cache: request.bytes_per_second.is_some(), counter: &counter };
+    let options = ReadOptions { pace: &rate_limit, keeps_cache: request.bytes_per_second.is_some(), counter: &counter };
     for path in request.log_dirs {
         // The caller reports a log dir that cannot be listed.
         let Ok(facts) = DirFacts::read(storage, path) else {

@@ -59,7 +59,6 @@ pub(crate) fn read_follower_logs(
 ) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
     let same = same_dirs(log_dirs);
     let mut found = BTreeMap::new();
-    let manner = ReadOptions::unlimited(true);
     let mut buffer = WindowBuffer::default();
     for (index, path) in log_dirs.iter().enumerate() {
         if same.contains_key(&index) {
@@ -78,7 +77,7 @@ pub(crate) fn read_follower_logs(
             let dir = path.join(&sub_dir.name);
             let log_start = facts.log_starts.get(partition);
             let high_watermark = facts.high_watermarks.get(partition);
-            if let Ok(Some(log)) = read_log(storage, &dir, log_start, high_watermark, manner, &mut buffer) {
+            if let Some(log) = read_log(storage, &dir, log_start, high_watermark, &mut buffer) {
                 let held = ReplicaOnDisk {
                     log_dir: path.clone(),
                     topic_id: topic_id(storage, &dir),
@@ -135,30 +134,23 @@ pub(crate) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
     Some(PartitionMetadataFile::parse(&bytes).ok()?.topic_id)
 }
 
-/// Reads one partition; `None` if its leader epoch checkpoint is unusable.
+/// Reads one partition; `None` if it is unreadable, or its leader epoch checkpoint is unusable.
 fn read_log(
     storage: &dyn Storage,
     dir: &Path,
     log_start: Option<Offset>,
     high_watermark: Option<Offset>,
-    manner: ReadOptions<'_>,
     buffer: &mut WindowBuffer,
-) -> Result<Option<FollowerLog>, DiskError> {
-    let on_disk = offsets_of_dir(storage, dir, manner, buffer)?;
+) -> Option<FollowerLog> {
+    let on_disk = offsets_of_dir(storage, dir, ReadOptions::unlimited(true), buffer).ok()?;
     let log_start = log_start.unwrap_or(on_disk.start).max(on_disk.start);
-    let Some(mut epochs) = epochs(storage, dir) else {
-        return Ok(None);
-    };
+    let mut epochs = epochs(storage, dir)?;
     // Clamp the values as Kafka does at startup.
     let log_end = on_disk.end.max(log_start);
     epochs.truncate_from_end(log_end);
     epochs.truncate_from_start(log_start);
-    Ok(Some(FollowerLog {
-        log_start,
-        log_end,
-        epochs,
-        high_watermark: high_watermark.map(|at| at.min(log_end).max(log_start)),
-    }))
+    let high_watermark = high_watermark.map(|at| at.min(log_end).max(log_start));
+    Some(FollowerLog { log_start, log_end, epochs, high_watermark })
 }
 
 /// Fills in the log end offset, the highest leader epoch and the highest producer id of each replica in `node`. It
@@ -335,9 +327,7 @@ fn highest_in_transaction_states(header: &BatchHeader, batch: &[u8]) -> i64 {
 }
 
 fn newest_snapshot(log: &PartitionFacts) -> Option<&EntryFacts> {
-    let is_snapshot =
-        |name: &str| matches!(PartitionFile::parse(name), PartitionFile::Segment { kind: FileKind::Snapshot, .. });
-    log.entries.iter().rfind(|entry| is_snapshot(&entry.name))
+    log.entries.iter().rfind(|entry| PartitionFile::parse(&entry.name).kind() == Some(FileKind::Snapshot))
 }
 
 /// Returns the highest producer id in a producer snapshot, or -1. Kafka discards a corrupt snapshot too.

@@ -142,9 +142,7 @@ impl SegmentFile {
             match self.file.read_at(space, at) {
                 Ok(0) => return Err(io::Error::other("the file shrank while it was read")),
                 Ok(read) => self.held.end += read as u64,
-                Err(error) if self.is_strict || error.raw_os_error() != Some(nix::libc::EIO) => {
-                    return Err(error);
-                }
+                Err(error) if self.is_strict || error.raw_os_error() != Some(nix::libc::EIO) => return Err(error),
                 Err(_) if step > PAGE => step = PAGE,
                 Err(_) => self.add_unreadable(at..until)?,
             }
@@ -221,10 +219,18 @@ fn index(position: u64) -> usize {
 
 /// Reads the leader epochs of a partition dir. A missing or malformed checkpoint has none.
 pub(crate) fn read_epochs(storage: &dyn Storage, dir: &Path) -> Arc<[EpochEntry]> {
-    let bytes = read_whole(storage, &dir.join(LEADER_EPOCH_CHECKPOINT), limits::LEADER_EPOCHS.bytes());
-    let entries = leader_epoch_checkpoint::parse(&bytes.unwrap_or_default()).unwrap_or_default();
+    let entries = read_epoch_checkpoint(storage, dir, limits::LEADER_EPOCHS).unwrap_or_default();
     let rises = entries.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset <= b.start_offset);
     if rises { entries } else { Vec::new() }.into()
+}
+
+/// Reads the entries of `leader-epoch-checkpoint` as they are; `None` if it is missing, malformed or above `limit`.
+pub(in crate::engine) fn read_epoch_checkpoint(
+    storage: &dyn Storage,
+    dir: &Path,
+    limit: limits::Limit,
+) -> Option<Vec<EpochEntry>> {
+    leader_epoch_checkpoint::parse(&read_whole(storage, &dir.join(LEADER_EPOCH_CHECKPOINT), limit.bytes()).ok()?).ok()
 }
 
 /// Returns the context of the first of `segments`, which are base offsets and lengths in ascending order.

@@ -23,7 +23,7 @@ use crate::format::file_name::{
 };
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::log::{EpochStart, GapSearch, LeaderEpochs};
+use crate::log::{GapSearch, LeaderEpochs};
 use crate::plan::preflight::{
     CheckpointFacts, DirListing, EntryFacts, LockFacts, LogDirFacts, LogDirVolume, OwnerAndMode, PartitionFacts,
     SmallFile, VolumeBacking, needs_log_epochs,
@@ -96,17 +96,11 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         Err(error) if error.is_not_found() => return empty(path, has_logs, DirListing::Missing),
         Err(error) => return empty(path, has_logs, DirListing::Unreadable(error.file_error())),
     };
+    let mut facts = LogDirFacts { access: access(&stat), ..empty(path, has_logs, DirListing::Listed) };
     let listed = match storage.list(path) {
         Ok(listed) => listed,
-        Err(error) => {
-            return LogDirFacts {
-                access: access(&stat),
-                ..empty(path, has_logs, DirListing::Unreadable(error.file_error()))
-            };
-        }
+        Err(error) => return LogDirFacts { state: DirListing::Unreadable(error.file_error()), ..facts },
     };
-    let mut facts = empty(path, has_logs, DirListing::Listed);
-    facts.access = access(&stat);
     facts.volume = volume(path);
     facts.meta = small(storage, &path.join(META_PROPERTIES), limits::SMALL_FILE.bytes());
     facts.checkpoints = CHECKPOINTS
@@ -130,17 +124,17 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
     let cleaned = if is_still { cleaned } else { None };
     let mut logs = Vec::new();
     for entry in &listed {
-        let mut facts_of_it = entry_facts(entry);
+        let mut described = entry_facts(entry);
         match DirName::parse(&entry.name) {
             _ if entry.stat.kind != DiskEntryKind::Dir => {}
             DirName::RemoteLogIndexCache => {}
             DirName::Invalid => {
                 let names = storage.list(&path.join(&entry.name));
-                facts_of_it.children = names.ok().map(|names| names.len() as u64);
+                described.children = names.ok().map(|names| names.len() as u64);
             }
             parsed => logs.push((entry, parsed)),
         }
-        facts.entries.push(facts_of_it);
+        facts.entries.push(described);
     }
     let long_reads = Volume::of(path).is_ok_and(|volume| volume.rotational == Some(true)).then(|| Mutex::new(()));
     let read_log = |(entry, parsed): &(&ListedEntry, DirName)| {
@@ -225,37 +219,28 @@ fn read_partition(
         gaps: GapSearch::default(),
         is_gapless: matches!(gaps, GapScope::Any),
     };
-    match storage.list(&path) {
-        Ok(listed) => {
-            facts.entries = listed.iter().map(entry_facts).collect();
-            facts.gaps = match gaps {
-                GapScope::None => GapSearch::default(),
-                // Every compacted segment looks as if it had a gap. So if no batch may be read, only the file names
-                // count.
-                GapScope::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
-                GapScope::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => listed_gaps(&listed),
-                GapScope::Any => offset_gaps(storage, &path, &listed, &|| true),
-                GapScope::NotByCleaner(until) => compacted_gaps(storage, &path, &listed, until),
-            };
-            if facts.is_gapless
-                && let Some(&(_, next)) = facts.emptied_segments().first()
-            {
-                let segments: Vec<_> =
-                    facts.segments().iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
-                facts.is_gapless = !was_compacted(storage, &path, &segments, next);
-            }
-        }
-        Err(error) => {
-            facts.unreadable = Some(error.file_error());
-            return facts;
-        }
+    let listed = match storage.list(&path) {
+        Ok(listed) => listed,
+        Err(error) => return PartitionFacts { unreadable: Some(error.file_error()), ..facts },
+    };
+    facts.entries = listed.iter().map(entry_facts).collect();
+    facts.gaps = match gaps {
+        GapScope::None => GapSearch::default(),
+        // Every compacted segment looks as if it had a gap. So if no batch may be read, only the file names count.
+        GapScope::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
+        GapScope::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => listed_gaps(&listed),
+        GapScope::Any => offset_gaps(storage, &path, &listed, &|| true),
+        GapScope::NotByCleaner(until) => compacted_gaps(storage, &path, &listed, until),
+    };
+    if facts.is_gapless
+        && let Some(&(_, next)) = facts.emptied_segments().first()
+    {
+        let segments: Vec<_> = facts.segments().iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
+        facts.is_gapless = !was_compacted(storage, &path, &segments, next);
     }
     let read = |name: &str, limit: limits::Limit| {
-        let found = facts.entries.binary_search_by(|entry| entry.name.as_str().cmp(name));
-        match found {
-            Ok(_) => small(storage, &path.join(name), limit.bytes()),
-            Err(_) => SmallFile::Missing,
-        }
+        let is_listed = facts.entries.binary_search_by(|entry| entry.name.as_str().cmp(name)).is_ok();
+        if is_listed { small(storage, &path.join(name), limit.bytes()) } else { SmallFile::Missing }
     };
     (facts.metadata, facts.epochs) =
         (read(PARTITION_METADATA, limits::SMALL_FILE), read(LEADER_EPOCH_CHECKPOINT, limits::LEADER_EPOCHS));
@@ -320,7 +305,7 @@ fn epochs_in_log(storage: &dyn Storage, dir: &Path, facts: &PartitionFacts) -> O
             break;
         }
     }
-    Some(epochs.entries().iter().copied().map(Into::into).collect())
+    Some(epochs.entries().to_vec())
 }
 
 /// Walks the batch headers of one segment and returns whether they reach its end.
@@ -353,12 +338,12 @@ fn walk(file: &dyn ReadAt, len: u64, epochs: &mut LeaderEpochs) -> Option<bool> 
 }
 
 /// Returns a batch's leader epoch and base offset, if its format has an epoch, and its total length.
-fn parse_header(header: &[u8; HEADER]) -> Option<(Option<EpochStart>, u64)> {
+fn parse_header(header: &[u8; HEADER]) -> Option<(Option<EpochEntry>, u64)> {
     let base_offset = i64::from_be_bytes(*header.first_chunk()?);
     let length = i32::from_be_bytes(*header.get(8..)?.first_chunk()?);
     let epoch = i32::from_be_bytes(*header.get(12..)?.first_chunk()?);
     let magic = i8::from_be_bytes(*header.get(16..)?.first_chunk()?);
     let total = u64::try_from(length).ok().filter(|length| *length >= 14)? + 12;
-    let entry = (magic >= 2).then_some(EpochStart { epoch: LeaderEpoch(epoch), start_offset: Offset(base_offset) });
+    let entry = (magic >= 2).then_some(EpochEntry { epoch: LeaderEpoch(epoch), start_offset: Offset(base_offset) });
     Some((entry, total))
 }

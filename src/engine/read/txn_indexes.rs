@@ -110,9 +110,8 @@ pub(crate) fn check_txn_indexes(
     let mut suspects = find_suspects(storage, scan, &memory, may_have_transactions);
     skip_recovered(storage, scan, applied, &mut suspects);
     let mut unknown: Vec<_> = suspects.iter_mut().filter(|suspect| suspect.suspicion < Suspicion::NoSign).collect();
-    unknown.retain(|suspect| {
-        !matches!(suspect.remembered(storage), Some(IndexComparison::Right | IndexComparison::Wrong))
-    });
+    let is_settled = |outcome| matches!(outcome, IndexComparison::Right | IndexComparison::Wrong);
+    unknown.retain(|suspect| !suspect.remembered(storage).is_some_and(is_settled));
     spend_budget(&mut unknown);
     let unlimited = ReadRateLimiter::unlimited();
     let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage, &unlimited));

@@ -57,10 +57,6 @@ impl<'a> Donors<'a> {
         Self { reader, target, spec, open: None, notes: Vec::new() }
     }
 
-    pub(super) fn are_given(&self) -> bool {
-        self.spec.from.is_some() || self.spec.live_donors.is_some()
-    }
-
     /// Returns the base offset of the batch that holds `offset`, according to the first donor that has one.
     pub(super) fn batch_start(&self, offset: Offset) -> Option<Offset> {
         self.connect(&mut Vec::new()).into_iter().find_map(|mut donor| {
@@ -137,9 +133,7 @@ impl<'a> Donors<'a> {
         donors.retain(|donor| {
             let why = match (ours, donor.topic_id()) {
                 (Some(ours), Some(theirs)) if ours == theirs => return true,
-                (Some(ours), Some(theirs)) => {
-                    format!("its topic id is {theirs}, and this replica's is {ours}")
-                }
+                (Some(ours), Some(theirs)) => format!("its topic id is {theirs}, and this replica's is {ours}"),
                 (Some(_), None) => "its topic id is unknown".to_owned(),
                 (None, _) => "this replica has no valid partition.metadata".to_owned(),
             };
@@ -228,21 +222,15 @@ struct BatchPlace {
 impl<'a> DirDonor<'a> {
     fn open(storage: &'a dyn Storage, dir: &Path) -> Result<Self, DiskError> {
         let listed = storage.list(dir)?.into_iter();
-        let segments = listed.filter_map(|entry| match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.stat.len)),
-            _ => None,
-        });
+        let segments =
+            listed.filter_map(|file| Some((PartitionFile::parse(&file.name).offset_if(FileKind::Log)?, file.stat.len)));
         Ok(Self { storage, dir: dir.to_owned(), segments: segments.collect(), last: None })
     }
 
     /// Reads from the segment with the index `at`. The donor's own damage is skipped, so the result then lacks batches.
     fn read_segment(&mut self, at: usize, offset: Offset, wanted: u64) -> Result<Vec<u8>, DiskError> {
-        let segment = segment_context(
-            self.storage,
-            &self.dir,
-            self.segments.get(at..).unwrap_or_default(),
-            &SegmentContext::default(),
-        );
+        let segments = self.segments.get(at..).unwrap_or_default();
+        let segment = segment_context(self.storage, &self.dir, segments, &SegmentContext::default());
         let path = self.dir.join(segment_file_name(segment.base_offset, FileKind::Log));
         let mut file = SegmentFile::open(self.storage, &path, segment.len)?;
         let mut walk = BatchWalk::new(&segment);

@@ -7,7 +7,7 @@
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use super::donors::Donors;
+use super::donors::{Donors, WantedRange};
 use super::{AssessedRange, SalvageFailure, SalvageSpec};
 use crate::disk::Storage;
 use crate::engine::planning::log_driver::LogDriver;
@@ -17,11 +17,10 @@ use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::was_compacted;
 use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
 use crate::engine::read::segment_file::{SegmentFile, segment_context};
-use crate::engine::salvage::donors::WantedRange;
 use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::checksum::crc32c;
 use crate::format::control_record::decode_end_txn_marker;
-use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::offset_index;
 use crate::format::producer_snapshot::SnapshotEntry;
@@ -119,11 +118,6 @@ impl<'a> Inspection<'a> {
     pub(super) fn new(driver: &LogDriver<'a>, spec: &'a SalvageSpec, is_only_copy: bool) -> Self {
         let reader = driver.reader;
         let target = driver.target;
-        let names = target.entries.iter().map(|file| PartitionFile::parse(&file.stamp.name));
-        let snapshots = names.filter_map(|name| match name {
-            PartitionFile::Segment { offset, kind: FileKind::Snapshot } => Some(offset),
-            _ => None,
-        });
         Self {
             reader,
             target,
@@ -133,7 +127,7 @@ impl<'a> Inspection<'a> {
             donors: Donors::new(reader, target, spec),
             log: SegmentContext { keeps_ambiguous: spec.keeps_ambiguous, ..target.log_context(reader.storage) },
             kept: Vec::new(),
-            snapshots: snapshots.collect(),
+            snapshots: target.snapshot_offsets().collect(),
             before: None,
             end: Offset::ZERO,
             is_dense: target.is_gapless,
@@ -241,7 +235,7 @@ impl<'a> Inspection<'a> {
                     self.on_valid(&mut segment, position, &header);
                     if position - counted >= PROGRESS_STEP {
                         source.counter.fetch_add(position - counted, Ordering::Relaxed);
-                        self.reader.pace.acquire(position - counted);
+                        self.reader.rate_limit.acquire(position - counted);
                         counted = position;
                         self.check_cancelled()?;
                     }
@@ -263,7 +257,7 @@ impl<'a> Inspection<'a> {
         let lacks_end = walk.lacks_end(&mut segment.file);
         self.on_end(&mut segment, lacks_end, &name)?;
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
-        self.reader.pace.acquire(len - counted);
+        self.reader.rate_limit.acquire(len - counted);
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
         let is_damaged = !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty();
         if is_damaged {
@@ -287,9 +281,7 @@ impl<'a> Inspection<'a> {
         let epoch = self.before.map(|header| header.partition_leader_epoch);
         let range = DamagedRange::missing(context, self.end, epoch);
         if let Some(next) = context.next_base.filter(|next| from < *next && self.is_dense && !is_lost) {
-            let storage = self.reader.storage;
-            let target = self.target;
-            self.is_dense = !was_compacted(storage, &target.path(), &target.segments, next);
+            self.is_dense = !was_compacted(self.reader.storage, &self.target.path(), &self.target.segments, next);
         }
         match context.next_base {
             Some(next) if self.end < next && (is_lost || self.is_dense && from < next) => {
@@ -406,14 +398,14 @@ impl<'a> Inspection<'a> {
 
     /// Repairs a range from a donor. Returns `false` if none can be asked.
     fn copy(&mut self, segment: &mut CurrentSegment<'_>, range: &DamagedRange) -> Result<bool, SalvageFailure> {
-        if !self.donors.are_given() {
+        if !self.spec.has_donors() {
             return Ok(false);
         }
         let neighbor = |base: Offset, position: u64| {
             let at = self.target.segments.binary_search_by_key(&base, |segment| segment.0);
             let (_, len) = *self.target.segments.get(at.ok()?)?;
-            let name = segment_file_name(base, FileKind::Log);
-            let mut file = SegmentFile::open(self.reader.storage, &self.target.path().join(name), len).ok()?;
+            let path = self.target.file_path(base, FileKind::Log);
+            let mut file = SegmentFile::open(self.reader.storage, &path, len).ok()?;
             let header = valid_at(&mut file, position, len).filter(|header| header.base_offset >= base)?;
             Some(Neighbor::new(header, file.read(position, header.size())))
         };
@@ -506,14 +498,8 @@ impl<'a> Inspection<'a> {
         let offsets = (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
         let replacement = offsets.map_or(Replacement::Bytes(Vec::new()), |[_, last]| {
             let gaps = &mut self.transactions.gaps;
-            gaps.push(DroppedOffsets::new(
-                segment.context,
-                &range,
-                header,
-                last,
-                self.before.as_ref(),
-                self.min_bytes_per_offset,
-            ));
+            let before = self.before.as_ref();
+            gaps.push(DroppedOffsets::new(segment.context, &range, header, last, before, self.min_bytes_per_offset));
             Replacement::Gap(gaps.len() - 1)
         });
         let place = range.position..range.end();
@@ -577,7 +563,7 @@ impl PassStart {
 
 /// Reads a segment from its last index entry, and returns its last batch with the position if all those are valid.
 fn last_batch(storage: &dyn Storage, target: &LogTarget, base: Offset, len: u64) -> Option<(u64, BatchHeader)> {
-    let path = |kind| target.path().join(segment_file_name(base, kind));
+    let path = |kind| target.file_path(base, kind);
     let index = read_whole(storage, &path(FileKind::Index), limits::INDEX.bytes()).unwrap_or_default();
     let entry = offset_index::decode(&index).rfind(|entry| entry.position > 0);
     let mut position = u64::try_from(entry.map_or(0, |entry| entry.position)).ok()?;

@@ -10,12 +10,10 @@ mod repaired;
 pub(super) mod spec;
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use self::donors::Donors;
 use self::inspect::Inspection;
-use self::repaired::{Repaired, SalvagePlanner};
-use self::repaired::{corrected_txn_indexes, read_txn_indexes};
+use self::repaired::{Repaired, SalvagePlanner, corrected_txn_indexes, read_txn_indexes};
 use self::spec::{AcknowledgedCut, SalvageSpec};
 use super::planning::log_damage::ScannedDamage;
 use super::planning::log_driver::LogDriver;
@@ -28,7 +26,7 @@ use crate::engine::read::patched::PatchedStorage;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::{DamagedRange, Finding, FindingCode, OffsetGap, RangeDoubt};
 use crate::plan::salvage::{RewritePart, Salvage, SalvageRefusal, TransactionEvidence, append_recovery, steps};
-use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict};
+use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, Step, Verdict};
 use crate::terms::{CommandLine, FileError, Offset, Order};
 
 pub(super) use repaired::SalvageResult;
@@ -96,16 +94,13 @@ pub(super) fn plan_salvage(
         }
         Ok(None) => (Vec::new(), Vec::new()),
         Err(SalvageFailure::Refused(refusals, notes)) => (refusals, notes),
-        Err(SalvageFailure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
-        Err(SalvageFailure::Read(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause))) => {
-            return Ok(damage.give_up(&target, cause));
-        }
+        Err(SalvageFailure::Read(failure)) => return Ok(damage.give_up(&target, failure.into_cause()?)),
     };
     let mut plan = match (scanned, refusals.first()) {
         (Some(plan), _) if !spec.is_standalone => plan,
-        (_, Some(first)) => with_segments(&target, Verdict::Refused { cause: first.cause.clone() }),
+        (_, Some(first)) => target.unread(Verdict::Refused { cause: first.cause.clone() }),
         // The report of lost records counts the missing offsets from this log end offset.
-        (_, None) => PartitionPlan { log_end_offset: early_end, ..with_segments(&target, Verdict::Nothing) },
+        (_, None) => PartitionPlan { log_end_offset: early_end, ..target.unread(Verdict::Nothing) },
     };
     let others = spec.others_of(&target.inputs.topic_partition);
     let is_sole = spec.no_other_copy || others.is_some_and(|brokers| brokers.is_empty());
@@ -169,14 +164,6 @@ pub(super) fn keep_acknowledged(
     }
 }
 
-fn with_segments(target: &LogTarget, verdict: Verdict) -> PartitionPlan {
-    let segments = target.segments.iter();
-    PartitionPlan {
-        segments: segments.map(|(base, len)| SegmentSummary::unread(*base, *len)).collect(),
-        ..target.untouched(verdict)
-    }
-}
-
 /// Returns the plan that repairs the partition; `None` if there is nothing to repair. Reading starts near the offset
 /// `suspect`, or at the start of the log without one. `left` receives the findings that no repair resolves.
 fn salvage(
@@ -194,22 +181,12 @@ fn salvage(
     let mut names = target.entries.iter().map(|file| &file.stamp.name);
     if let Some(name) = names.find(|name| matches!(PartitionFile::parse(name), PartitionFile::Swap { .. })) {
         let cause = format!("Kafka would replace segments with {name} at startup");
-        return Err(SalvageRefusal::new(
-            cause,
-            format!("Finish that compaction with {} first.", CommandLine::recover()),
-        )
-        .into());
+        let next = format!("Finish that compaction with {} first.", CommandLine::recover());
+        return Err(SalvageRefusal::new(cause, next).into());
     }
     let dir = target.path();
-    let unknown = AtomicU64::new(0);
-    let abandoned = AtomicBool::new(false);
-    let counters = reader.context.dir(target.dir_index);
-    let source = ReadSource {
-        dir: &dir,
-        counter: counters.map_or(&unknown, |counters| &counters.bytes_done),
-        abandoned: &abandoned,
-    };
-    let unchanged = with_segments(target, Verdict::Nothing);
+    let source = ReadSource::counted(&dir, reader.context, target.dir_index);
+    let unchanged = target.unread(Verdict::Nothing);
     // A log that has lost all its segments is repaired like one whose only segment is empty.
     let stand_in = lost_first_segment(reader, target, spec);
     let files = stand_in.map(|base| (dir.join(segment_file_name(base, FileKind::Log)), Vec::new()));
@@ -352,15 +329,12 @@ pub(super) fn assess(
     if let Some(known) = suspect.and_then(|base| cache.get(base, &inputs)) {
         return Ok(Ok(known));
     }
-    let source = ReadSource { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
+    let source = ReadSource::uncounted(&dir);
     let mut found = Inspection::new(driver, &spec, false);
     let is_complete = match found.read_log(source, suspect) {
         Ok(()) => true,
         Err(SalvageFailure::Refused(..)) => false,
-        Err(SalvageFailure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
-        Err(SalvageFailure::Read(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause))) => {
-            return Ok(Err(cause));
-        }
+        Err(SalvageFailure::Read(failure)) => return failure.into_cause().map(Err),
     };
     if let Some(first) = found.earlier_start() {
         return assess(driver, Some(first));

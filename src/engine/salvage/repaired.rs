@@ -95,8 +95,7 @@ impl<'a> SalvagePlanner<'a> {
         let inputs = SalvageInputs::of(self.target, self.spec);
         let start = suspect.unwrap_or(Offset::ZERO);
         // A donor can have changed, and an explicit salvage reads the disk.
-        let has_donors = self.spec.from.is_some() || self.spec.live_donors.is_some();
-        let may_reuse = self.driver.reader.context.is_trial || !(has_donors || self.spec.is_standalone);
+        let may_reuse = self.driver.reader.context.is_trial || !(self.spec.has_donors() || self.spec.is_standalone);
         let known = if may_reuse { cache.get(start, &inputs) } else { None };
         let result = known.unwrap_or_else(|| {
             let mut left = Vec::new();
@@ -286,9 +285,8 @@ impl<'a> SalvagePlanner<'a> {
         if let Some(why) = why {
             let cause =
                 format!("Kafka would not accept the repaired {} at byte {}: {why}", rewrite.file, scan.valid_up_to);
-            return Err(
-                SalvageRefusal::new(cause, format!("Choose another repair in {}.", CommandLine::recover())).into()
-            );
+            let next = format!("Choose another repair in {}.", CommandLine::recover());
+            return Err(SalvageRefusal::new(cause, next).into());
         }
         if !segment.needs_indexes && scan.index_fault.is_none() {
             return Ok(Vec::new());
@@ -319,9 +317,7 @@ fn rewrite(dir: &Path, segment: &DamagedSegment, found: &Inspection<'_>, markers
         parts.extend(RewritePart::keeping(position..place.start, &segment.unreadable));
         match replacement {
             Replacement::Bytes(contents) => parts.extend(contents.iter().cloned().map(RewritePart::New)),
-            Replacement::Gap(number) => {
-                parts.extend(found.transactions.gaps.get(*number).map(fill));
-            }
+            Replacement::Gap(number) => parts.extend(found.transactions.gaps.get(*number).map(fill)),
         }
         position = place.end;
     }
@@ -343,12 +339,6 @@ fn never_aborts(target: &LogTarget, found: &Inspection<'_>) -> bool {
     found.aborts.is_empty() && !bases.any(|base| target.has(*base, FileKind::TxnIndex))
 }
 
-/// Checks whether Kafka's startup trusts the files of the segment that ends at `next`, instead of recovering it.
-fn is_flushed(target: &LogTarget, next: Option<Offset>) -> bool {
-    let inputs = &target.inputs;
-    inputs.is_clean() || next.is_some_and(|next| next <= inputs.recovery_point_or_zero())
-}
-
 /// Returns the base offset of each segment with that of the next one.
 fn bounds(target: &LogTarget) -> impl Iterator<Item = (Offset, Option<Offset>)> {
     let bases = target.segments.iter().map(|(base, _)| *base);
@@ -361,7 +351,7 @@ pub(super) fn read_txn_indexes(storage: &dyn Storage, target: &LogTarget, found:
     let never_aborts = never_aborts(target, found);
     let read = |(base, next): (Offset, Option<Offset>)| {
         let bytes = if target.has(base, FileKind::TxnIndex) {
-            let path = target.path().join(segment_file_name(base, FileKind::TxnIndex));
+            let path = target.file_path(base, FileKind::TxnIndex);
             let bytes = read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes());
             // Kafka creates the file with its first entry, so an empty one has lost some.
             bytes.ok().filter(|bytes| !bytes.is_empty())
@@ -371,7 +361,7 @@ pub(super) fn read_txn_indexes(storage: &dyn Storage, target: &LogTarget, found:
             (never_aborts && has_others).then(Vec::new)
         };
         let offsets = base..next.unwrap_or(found.end);
-        (base, TxnIndex::new(bytes.as_deref(), offsets, is_flushed(target, next)))
+        (base, TxnIndex::new(bytes.as_deref(), offsets, target.is_flushed(next)))
     };
     all.map(read).collect()
 }
@@ -386,7 +376,7 @@ pub(super) fn corrected_txn_indexes(
 ) -> Vec<(Offset, Vec<AbortedTxn>)> {
     let listed = indexes.values().flat_map(|index| &index.entries);
     let listed: BTreeMap<_, _> = listed.map(|abort| (abort.last_offset, *abort)).collect();
-    let is_kept = |base, next| is_flushed(target, next) && target.has(base, FileKind::Index);
+    let is_kept = |base, next| target.is_flushed(next) && target.has(base, FileKind::Index);
     let checked =
         bounds(target).skip(found.skipped).filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
     let start = cleaned_from(target, found);

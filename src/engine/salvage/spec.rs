@@ -94,6 +94,10 @@ impl SalvageSpec {
         self.other_replicas.as_ref()?(partition).others
     }
 
+    pub(super) fn has_donors(&self) -> bool {
+        self.from.is_some() || self.live_donors.is_some()
+    }
+
     pub(in crate::engine) fn proof_of(&self, partition: &TopicPartition) -> Option<CopyProof> {
         self.other_replicas.as_ref()?(partition).proof
     }

@@ -80,8 +80,7 @@ impl SegmentContext {
     }
 
     pub(super) fn lists_epoch(&self, epoch: LeaderEpoch) -> bool {
-        let found = self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch);
-        found.is_ok()
+        self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch).is_ok()
     }
 
     /// Checks whether the index has an entry for this batch.
@@ -128,11 +127,8 @@ impl SegmentContext {
         let missing = end..self.next_base.unwrap_or(end);
         let Witnesses { times, aborts, .. } = &self.witnesses;
         let leftover = self.leftovers.get(self.leftovers.partition_point(|offset| *offset < end));
-        if leftover
-            .into_iter()
-            .chain(aborts.last().map(|abort| &abort.last_offset))
-            .any(|offset| missing.contains(offset))
-        {
+        let last_abort = aborts.last().map(|abort| &abort.last_offset);
+        if leftover.into_iter().chain(last_abort).any(|offset| missing.contains(offset)) {
             return true;
         }
         let is_missing = |relative| missing.contains(&self.absolute(relative));

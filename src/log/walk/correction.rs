@@ -114,10 +114,7 @@ pub(crate) fn may_correct(source: &mut impl SegmentSource, range: Range<u64>) ->
 
 /// Returns the size at which the stored checksum fits: the stored size, one that differs in a bit, or all of `range`.
 pub(super) fn checked_size(source: &mut impl SegmentSource, header: &BatchHeader, range: Range<u64>) -> Option<u64> {
-    let with_length = |batch_length| {
-        let changed = BatchHeader { batch_length, ..*header };
-        changed.size()
-    };
+    let with_length = |batch_length| BatchHeader { batch_length, ..*header }.size();
     let all = range.end - range.start;
     let flipped = (0..32).map(|bit| with_length(header.batch_length ^ (1 << bit)));
     let mut sizes: Vec<u64> = flipped.chain([header.size(), all]).collect();
@@ -188,12 +185,12 @@ fn base_offset(
         return Some(right);
     }
     let is_gapless = range.is_dense && segment.is_gapless;
-    let has_room = |base: &Offset| (range.resume_offset).is_none_or(|resume| base.plus(span(header)) <= resume);
+    let ends_in_range = |base: &Offset| (range.resume_offset).is_none_or(|resume| base.plus(span(header)) <= resume);
     let mut others = placed.alternatives(source);
-    others.retain(has_room);
-    let is_one_bit = is_one_bit_from(stored, first.0, first.0) && has_room(&first);
+    others.retain(ends_in_range);
+    let is_one_bit = is_one_bit_from(stored, first.0, first.0) && ends_in_range(&first);
     let ends_log = range.resume_offset.is_none() && segment.checkpoints.contains(&Some(expected_end));
-    let is_between = stored >= first && segment.can_hold(header) && has_room(&stored);
+    let is_between = stored >= first && segment.can_hold(header) && ends_in_range(&stored);
     // Only a base offset that cannot be right is replaced. A gap before it does not show that.
     if range.defect == Defect::BaseOffset || !is_between || ends_log && is_one_bit {
         let is_only_fit = is_gapless || others == [first];

@@ -359,9 +359,7 @@ impl<'a> BatchWalk<'a> {
         }
         match placement {
             OffsetPlacement::Moved(right) => return Some((Defect::Moved(right), end, None)),
-            OffsetPlacement::Ambiguous { until, .. } => {
-                return Some((Defect::Unplaced, until, placement.doubt(stored)));
-            }
+            OffsetPlacement::Ambiguous { until, .. } => return Some((Defect::Unplaced, until, placement.doubt(stored))),
             OffsetPlacement::Confirmed | OffsetPlacement::Unopposed => {}
         }
         let epoch = match right_epoch(source, self.segment, self.floor(), header, end)? {
@@ -456,8 +454,8 @@ impl<'a> BatchWalk<'a> {
         next: &BatchHeader,
         limit: Option<Offset>,
     ) -> Option<bool> {
-        let room = next.base_offset.0.saturating_sub(span(header));
-        if room < self.next_offset.0 {
+        let highest_own = next.base_offset.0.saturating_sub(span(header));
+        if highest_own < self.next_offset.0 {
             return Some(false);
         }
         let highest = limit.map_or(i64::MAX, |limit| limit.0.saturating_sub(span(next)));
@@ -472,7 +470,8 @@ impl<'a> BatchWalk<'a> {
             OffsetPlacement::Moved(_) => return Some(true),
             _ => {}
         }
-        let may_be_raised = room == self.next_offset.0 || is_one_bit_from(header.base_offset, self.next_offset.0, room);
+        let may_be_raised =
+            highest_own == self.next_offset.0 || is_one_bit_from(header.base_offset, self.next_offset.0, highest_own);
         let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
         if may_be_raised == may_be_lowered {
             // Without compaction, the gap before this batch speaks against it.

@@ -420,8 +420,7 @@ impl<'a> OriginSurvey<'a> {
     }
 
     fn exclude(&mut self, range: Range<u64>) {
-        let ambiguous = None;
-        self.excluded.push(ExcludedBytes { range, ambiguous });
+        self.excluded.push(ExcludedBytes { range, ambiguous: None });
     }
 }
 

@@ -73,20 +73,20 @@ impl Placed<'_> {
     }
 
     /// Returns the base offsets with which the batch fits between its neighbors.
-    fn room(&self, following: Option<Offset>) -> RangeInclusive<Offset> {
+    fn possible_bases(&self, following: Option<Offset>) -> RangeInclusive<Offset> {
         let limit = following.or(self.segment.next_base);
         self.lowest..=limit.map_or(Offset(i64::MAX), |limit| limit.plus(-span(self.header)))
     }
 
     /// Returns the other base offsets that fit, and differ in one bit.
     pub(super) fn alternatives(&self, source: &mut impl SegmentSource) -> Vec<Offset> {
-        self.flips(self.room(self.following(source))).collect()
+        self.flips(self.possible_bases(self.following(source))).collect()
     }
 
-    fn flips(&self, room: RangeInclusive<Offset>) -> impl Iterator<Item = Offset> + use<> {
+    fn flips(&self, possible: RangeInclusive<Offset>) -> impl Iterator<Item = Offset> + use<> {
         let stored = self.header.base_offset.0;
         let flips = (0..64).map(move |bit| Offset(stored ^ (1 << bit)));
-        flips.filter(move |offset| room.contains(offset))
+        flips.filter(move |offset| possible.contains(offset))
     }
 
     /// Checks whether the offsets have advanced exactly as far as the producer's sequence numbers since its previous
@@ -101,22 +101,22 @@ impl Placed<'_> {
     pub(super) fn judge(&self, source: &mut impl SegmentSource) -> OffsetPlacement {
         let stored = self.header.base_offset;
         let following = self.following(source);
-        let room = self.room(following);
-        if room.is_empty() || room == (stored..=stored) {
+        let possible = self.possible_bases(following);
+        if possible.is_empty() || possible == (stored..=stored) {
             return OffsetPlacement::Unopposed;
         }
-        let mut named = self.named_offsets(&room);
+        let mut named = self.named_offsets(&possible);
         let indexed = self.indexed_offsets(following.is_some());
         if named.contains(&stored) || indexed.contains(&Some(stored)) {
             return OffsetPlacement::Confirmed;
         }
-        let is_alternative = |offset: &Offset| room.contains(offset) && differ_in_one_bit(offset.0, stored.0);
+        let is_alternative = |offset: &Offset| possible.contains(offset) && differ_in_one_bit(offset.0, stored.0);
         if indexed.iter().flatten().any(is_alternative) && !self.segment.misfits(source).are_stale() {
             named.extend(indexed.into_iter().flatten());
         }
         named.retain(is_alternative);
-        let overlaps = !room.contains(&stored);
-        let by_sequence = self.by_sequence(source, room);
+        let overlaps = !possible.contains(&stored);
+        let by_sequence = self.by_sequence(source, possible);
         match (named.as_slice(), by_sequence) {
             ([first, second, ..], _) if first == second => OffsetPlacement::Moved(*first),
             ([one], _) if overlaps => OffsetPlacement::Moved(*one),
@@ -130,11 +130,11 @@ impl Placed<'_> {
 
     /// Returns the base offset that the snapshot and the transaction index give the batch. The snapshot has a checksum,
     /// so it counts twice.
-    fn named_offsets(&self, room: &RangeInclusive<Offset>) -> Vec<Offset> {
+    fn named_offsets(&self, possible: &RangeInclusive<Offset>) -> Vec<Offset> {
         let segment = self.segment;
         let header = self.header;
         let delta = i64::from(header.last_offset_delta);
-        let [first, last] = [room.start(), room.end()].map(|base| base.plus(delta));
+        let [first, last] = [possible.start(), possible.end()].map(|base| base.plus(delta));
         let mut entries = segment.last_batches(first, last);
         let snapshot = entries.find(|entry| describes(entry, header));
         let snapshot = snapshot.map(|entry| entry.last_offset);
@@ -160,7 +160,7 @@ impl Placed<'_> {
     }
 
     /// Compares the batch with the producer's previous and next one.
-    fn by_sequence(&self, source: &mut impl SegmentSource, room: RangeInclusive<Offset>) -> OffsetPlacement {
+    fn by_sequence(&self, source: &mut impl SegmentSource, possible: RangeInclusive<Offset>) -> OffsetPlacement {
         let Some(own) = shift(self.header) else {
             return OffsetPlacement::Unopposed;
         };
@@ -173,7 +173,7 @@ impl Placed<'_> {
             return OffsetPlacement::Unopposed;
         }
         let sequence = i64::from(self.header.base_sequence);
-        let mut fitting = self.flips(room);
+        let mut fitting = self.flips(possible);
         let Some(other) = fitting.find(|base| shifts.contains(&base.0.saturating_sub(sequence))) else {
             return OffsetPlacement::Unopposed;
         };

@@ -17,9 +17,10 @@ pub(crate) enum SegmentPart {
 }
 
 /// What is wrong with the first batch of a damaged range.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Defect {
     /// The bytes are not a batch with a valid checksum.
+    #[default]
     Invalid,
     /// The checksum is valid, but the base offset contradicts the neighbors.
     BaseOffset,
@@ -70,7 +71,7 @@ impl RangeDoubt {
 }
 
 /// The bytes between two valid batches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct DamagedRange {
     pub(crate) position: u64,
@@ -104,19 +105,11 @@ impl DamagedRange {
     pub(crate) fn missing(segment: &SegmentContext, first_offset: Offset, epoch_before: Option<LeaderEpoch>) -> Self {
         Self {
             position: segment.len,
-            len: 0,
             first_offset,
             resume_offset: segment.next_base,
             epoch_before,
-            after: None,
-            defect: Defect::Invalid,
-            gave_up: false,
-            is_unreadable: false,
-            foreign_from: None,
-            last_intact: None,
-            doubt: None,
             is_dense: segment.is_dense_at(first_offset),
-            shift_before: None,
+            ..Self::default()
         }
     }
 

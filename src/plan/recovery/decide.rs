@@ -64,21 +64,16 @@ impl Recovery {
 
     /// Returns the reason why the decision cannot be applied, if there is one.
     fn objection(&self) -> Option<String> {
-        let reasons = &self.state.loss.reasons;
         match self.inputs.on_loss {
             OnLoss::Ask | OnLoss::LikeKafka => None,
             OnLoss::Salvage => Some("A salvage needs the whole log, which a recovery does not read.".to_owned()),
             OnLoss::SetAside => self
                 .forbids_set_aside()
                 .map(|why| format!("The replica cannot be moved to the quarantine and refetched: {why}.")),
-            OnLoss::CutHere => reasons
-                .iter()
-                .any(|reason| !matches!(reason, LossReason::BatchesBehindCut | LossReason::LaterSegments))
-                .then(|| {
-                    "Truncating only this segment is not possible: the damage is not confined to \
-                     one place."
-                        .to_owned()
-                }),
+            OnLoss::CutHere if self.state.loss.is_only_after_cut() => None,
+            OnLoss::CutHere => {
+                Some("Truncating only this segment is not possible: the damage is not confined to one place.".into())
+            }
             OnLoss::Leave if self.inputs.hand_over == HandOver::None => Some(
                 "The damage cannot be left in place with --hand-over none: Kafka would scan from \
                  the old recovery point and truncate there."
@@ -86,7 +81,7 @@ impl Recovery {
             ),
             OnLoss::Leave => match &self.stopped {
                 Some(Verdict::Refused { cause }) => Some(format!("The damage cannot be left in place: {cause}.")),
-                _ if reasons.is_empty() => None,
+                _ if self.state.loss.reasons.is_empty() => None,
                 _ => Some(
                     "The damage cannot be left in place with --hand-over verify: it is in the \
                      last segment, or an index of its segment is missing or corrupt, so Kafka \
@@ -104,21 +99,17 @@ impl Recovery {
             return Some(self.set_aside());
         }
         let objection = self.objection();
-        let known = self.kafka_outcome.as_mut();
-        let (loss, mut findings) = match known {
+        let (loss, mut findings) = match &mut self.kafka_outcome {
             Some(known) => (known.loss.clone(), std::mem::take(&mut known.findings)),
             None => (self.state.loss.clone(), Vec::new()),
         };
         let reason = *loss.reasons.first()?;
-        let decided = match (&objection, self.inputs.on_loss) {
-            (Some(_), _) => OnLoss::Ask,
-            (None, decided) => decided,
-        };
+        let decided = if objection.is_some() { OnLoss::Ask } else { self.inputs.on_loss };
         findings.extend(objection.map(decision_refused));
-        if decided == OnLoss::Leave {
+        let is_left = decided == OnLoss::Leave;
+        if is_left {
             findings.push(damage_left(self.inputs.hand_over));
         }
-        let is_left = decided == OnLoss::Leave;
         let ask = LossDecision {
             reason,
             lost_bytes: if is_left { 0 } else { loss.bytes },
@@ -170,11 +161,8 @@ impl Recovery {
         if inputs.quarantine.is_none() && !self.is_redundant() {
             return Some("there is no quarantine, so no backup would remain".to_owned());
         }
-        let in_the_way = self.listing.iter().find(|entry| {
-            let parsed = PartitionFile::parse(&entry.stamp.name);
-            entry.kind != EntryKind::File && matches!(parsed, PartitionFile::Segment { .. })
-        });
-        if let Some(entry) = in_the_way {
+        let mut irregular = self.listing.iter().filter(|entry| entry.kind != EntryKind::File);
+        if let Some(entry) = irregular.find(|entry| PartitionFile::parse(&entry.stamp.name).kind().is_some()) {
             return Some(format!("{} is not a regular file", entry.stamp.name));
         }
         if self.topic_id_is_bad() && inputs.version < KafkaVersion::new(3, 7, 1) {
@@ -190,7 +178,7 @@ impl Recovery {
     }
 
     /// Returns whether `partition.metadata` exists but is malformed.
-    fn topic_id_is_bad(&self) -> bool {
+    pub(super) fn topic_id_is_bad(&self) -> bool {
         match self.facts.file(PARTITION_METADATA) {
             Ok(Some(bytes)) => PartitionMetadataFile::parse(bytes).is_err(),
             _ => false,
@@ -219,11 +207,6 @@ impl Recovery {
         let next = format!("Start this broker while an in-sync replica is up: {others}.{keep}");
         Some(Finding::new(FindingCode::DecisionTaken, Severity::Warning, text).next(next))
     }
-
-    /// Returns the steps that move the replica to the quarantine.
-    pub(super) fn set_aside_steps(&self) -> Vec<Step> {
-        emptying_steps(&self.listing, self.topic_id_is_bad())
-    }
 }
 
 fn decision_refused(text: String) -> Finding {
@@ -235,20 +218,13 @@ fn decision_refused(text: String) -> Finding {
 fn damage_left(hand_over: HandOver) -> Finding {
     let at_startup = match hand_over {
         HandOver::Clean => "The clean shutdown marker keeps Kafka from scanning it at the next startup",
-        _ => {
-            "The recovery point moves to the log end, so Kafka scans only the last segment at \
-             startup"
-        }
+        _ => "The recovery point moves to the log end, so Kafka scans only the last segment at startup",
     };
-    Finding::new(
-        FindingCode::DecisionTaken,
-        Severity::Warning,
-        format!(
-            "The corrupt batch stays in place. {at_startup}. Consumers and followers fail at it until \
-             they seek past it, and compaction of the partition stops. If the segment's index \
-             goes missing, Kafka still truncates there."
-        ),
-    )
+    let text = format!(
+        "The corrupt batch stays in place. {at_startup}. Consumers and followers fail at it until they seek past it, \
+         and compaction of the partition stops. If the segment's index goes missing, Kafka still truncates there."
+    );
+    Finding::new(FindingCode::DecisionTaken, Severity::Warning, text)
 }
 
 /// The order in which files are removed.
@@ -278,7 +254,7 @@ pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<
             _ => None,
         })
         .min();
-    let turn = |parsed: &PartitionFile| match parsed {
+    let stage = |parsed: &PartitionFile| match parsed {
         PartitionFile::Swap { offset, .. } if first_cleaned.is_some_and(|first| first <= *offset) => {
             Some(RemovalStage::IncompleteSwaps)
         }
@@ -295,26 +271,18 @@ pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<
     };
     let mut keyed: Vec<(RemovalStage, Step)> = files()
         .filter_map(|(stamp, parsed)| {
-            let index = |kind| matches!(kind, FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex);
-            let quarantine = match parsed {
-                PartitionFile::Segment { kind, .. } if index(kind) => Quarantine::Regenerable,
-                _ => Quarantine::Keep,
-            };
-            let step = Step {
-                file: stamp.name.clone(),
-                action: StepAction::Remove { len: stamp.len },
-                quarantine,
-                after_sync: false,
-                reason: "the replica moves to the quarantine".to_owned(),
-            };
-            Some((turn(&parsed)?, step))
+            let is_index = parsed.kind().is_some_and(FileKind::is_index);
+            let quarantine = if is_index { Quarantine::Regenerable } else { Quarantine::Keep };
+            let action = StepAction::Remove { len: stamp.len };
+            let step = Step::new(&stamp.name, action, quarantine, "the replica moves to the quarantine");
+            Some((stage(&parsed)?, step))
         })
         .collect();
-    keyed.order_by_key(|(turn, _)| *turn);
+    keyed.order_by_key(|(stage, _)| *stage);
     let mut before = None;
-    for (turn, step) in &mut keyed {
-        step.after_sync = before.is_some_and(|before| before != *turn);
-        before = Some(*turn);
+    for (stage, step) in &mut keyed {
+        step.after_sync = before.is_some_and(|before| before != *stage);
+        before = Some(*stage);
     }
     keyed.into_iter().map(|(_, step)| step).collect()
 }

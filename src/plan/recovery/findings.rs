@@ -3,35 +3,29 @@
 
 use crate::format::file_name::FileKind;
 use crate::format::quantity::{counted, size_text};
-use crate::log::{Finding, FindingCode, ScanStop, Searched, SegmentScan, Severity, SplitPiece, TailReport};
+use crate::log::{Finding, FindingCode, ScanStop, SegmentScan, Severity, SplitPiece, TailReport};
 use crate::plan::RecoveryConfig;
 use crate::terms::{CommandLine, Offset, Position};
 
 use super::state::name_of;
 
+pub(super) fn list_repairs() -> String {
+    format!("Run {} to list the repairs, each with its command.", CommandLine::recover())
+}
+
 /// Returns the finding for zeros after the last valid batch of a cleanly stopped log (KAFKA-21000), or `None` for any
 /// other tail. Kafka does not trim the zeros while the clean shutdown marker exists.
 pub(super) fn zeros_under_marker(scan: &SegmentScan, file: &str) -> Option<Finding> {
     let tail = scan.tail.as_ref().filter(|tail| tail.all_zero)?;
-    Some(
-        Finding::new(
-            FindingCode::ZeroTail,
-            Severity::Warning,
-            format!(
-                "The shutdown was clean, but the last valid batch is followed by {} of zeros at \
-                 offset {} (preallocate, KAFKA-21000).",
-                size_text(tail.bytes),
-                scan.next_offset
-            ),
-        )
-        .file(file)
-        .at(scan.valid_up_to)
-        .next(format!(
-            "Run {} to check the log dir as \
-             after a crash and trim the zeros. No record is lost.",
-            CommandLine::recover().distrust_marker().build().apply()
-        )),
-    )
+    let text = format!(
+        "The shutdown was clean, but the last valid batch is followed by {} of zeros at offset {} (preallocate, \
+         KAFKA-21000).",
+        size_text(tail.bytes),
+        scan.next_offset
+    );
+    let command = CommandLine::recover().distrust_marker().build().apply();
+    let next = format!("Run {command} to check the log dir as after a crash and trim the zeros. No record is lost.");
+    Some(Finding::new(FindingCode::ZeroTail, Severity::Warning, text).file(file).at(scan.valid_up_to).next(next))
 }
 
 /// Returns the finding for a segment that is truncated after its last valid batch.
@@ -79,21 +73,12 @@ pub(super) fn cut(scan: &SegmentScan, file: &str, config: &RecoveryConfig) -> Fi
         FindingCode::TornTail | FindingCode::ZeroTail => Severity::Warning,
         _ => Severity::Loss,
     };
-    let finding =
-        Finding::new(code, severity, format!("{what}. Kafka would truncate {} here{}.", size_text(bytes), lost(&tail)))
-            .file(file)
-            .at(scan.valid_up_to)
-            .offset(scan.next_offset);
-    let records = tail.countable_records();
-    let finding = match severity {
-        Severity::Routine => finding,
-        _ => finding.loses(bytes, records),
-    };
-    if tail.may_hold_good_batches() {
-        finding.next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()))
-    } else {
-        finding
+    let text = format!("{what}. Kafka would truncate {} here{}.", size_text(bytes), lost(&tail));
+    let mut finding = Finding::new(code, severity, text).file(file).at(scan.valid_up_to).offset(scan.next_offset);
+    if severity != Severity::Routine {
+        finding = finding.loses(bytes, tail.countable_records());
     }
+    if tail.may_hold_good_batches() { finding.next(list_repairs()) } else { finding }
 }
 
 fn lost(tail: &TailReport) -> String {
@@ -110,19 +95,16 @@ fn lost(tail: &TailReport) -> String {
 
 /// Returns the finding for a last segment whose end Kafka cannot find, so that it appends at the segment's base offset.
 pub(super) fn end_not_found(target: Offset, base: Offset, len: u64, file: &str) -> Finding {
-    Finding::new(
-        FindingCode::OffsetsGoBack,
-        Severity::Loss,
-        format!(
-            "Offsets go backward, so Kafka cannot find offset {target} of the last index entry \
-             and takes {base} as the log end offset. Consumers lose {}, which stays in the file.",
-            size_text(len)
-        ),
-    )
-    .file(file)
-    .offset(base)
-    .loses(len, None)
-    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()))
+    let text = format!(
+        "Offsets go backward, so Kafka cannot find offset {target} of the last index entry and takes {base} as the log \
+         end offset. Consumers lose {}, which stays in the file.",
+        size_text(len)
+    );
+    Finding::new(FindingCode::OffsetsGoBack, Severity::Loss, text)
+        .file(file)
+        .offset(base)
+        .loses(len, None)
+        .next(list_repairs())
 }
 
 /// Returns the finding for the offset `index` of an intact last segment, by which Kafka cannot find the log end.
@@ -164,160 +146,114 @@ pub(super) fn index_beyond_end(index: &str, end: Offset) -> Finding {
         .next(format!("Rebuild the index with {}.", CommandLine::verify().fix()))
 }
 
-/// Returns the finding for a deleted later segment, with its valid bytes and records.
-pub(super) fn segment_dropped(
-    scan: Option<&SegmentScan>,
-    base: Offset,
-    len: u64,
-    cut_in: Offset,
-) -> (Finding, u64, Option<u64>) {
-    let (bytes, records, gave_up) = scan.map_or((len, 0, len > 0), |scan| {
-        let tail = scan.tail.clone().unwrap_or_default();
-        (scan.valid_up_to.0 + tail.good_bytes, scan.records + tail.good_records, tail.searched == Searched::GaveUp)
-    });
-    let records = (!gave_up).then_some(records);
+/// Returns the bytes of a segment's valid batches, and their records if all could be counted.
+fn valid_contents(scan: &SegmentScan) -> (u64, Option<u64>) {
+    let tail = scan.tail.clone().unwrap_or_default();
+    (scan.valid_up_to.0 + tail.good_bytes, tail.countable_records().map(|records| scan.records + records))
+}
+
+/// Returns the finding for a deleted later segment.
+pub(super) fn segment_dropped(scan: Option<&SegmentScan>, base: Offset, len: u64, cut_in: Offset) -> Finding {
+    let (bytes, records) = scan.map_or((len, (len == 0).then_some(0)), valid_contents);
     let count =
         records.map_or_else(|| "an unknown number of records".to_owned(), |records| counted(records, "valid record"));
     let severity = if bytes > 0 { Severity::Loss } else { Severity::Warning };
-    let finding = Finding::new(
-        FindingCode::SegmentDropped,
-        severity,
-        format!(
-            "Kafka would delete this whole segment with {count} ({}) because segment {cut_in} is \
-             truncated.",
-            size_text(bytes)
-        ),
-    )
-    .file(name_of(base, FileKind::Log))
-    .offset(base)
-    .loses(bytes, records)
-    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()));
-    (finding, bytes, records)
+    let text = format!(
+        "Kafka would delete this whole segment with {count} ({}) because segment {cut_in} is truncated.",
+        size_text(bytes)
+    );
+    Finding::new(FindingCode::SegmentDropped, severity, text)
+        .file(name_of(base, FileKind::Log))
+        .offset(base)
+        .loses(bytes, records)
+        .next(list_repairs())
 }
 
-/// Returns the finding for a segment whose offsets go backward, with the lost bytes and records.
-pub(super) fn offsets_go_back(scan: &SegmentScan, file: &str) -> (Finding, u64, Option<u64>) {
-    let tail = scan.tail.clone().unwrap_or_default();
-    let bytes = scan.valid_up_to.0 + tail.good_bytes;
-    let records = (tail.searched == Searched::Fully).then_some(scan.records + tail.good_records);
-    let finding = Finding::new(
-        FindingCode::OffsetsGoBack,
-        Severity::Loss,
-        format!(
-            "Offsets go backward at an index entry. Kafka would empty the whole segment and \
-             delete {} of valid batches.",
-            size_text(bytes)
-        ),
-    )
-    .file(file)
-    .at(scan.valid_up_to)
-    .offset(scan.base_offset)
-    .loses(bytes, records)
-    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()));
-    (finding, bytes, records)
+/// Returns the finding for a segment whose offsets go backward.
+pub(super) fn offsets_go_back(scan: &SegmentScan, file: &str) -> Finding {
+    let (bytes, records) = valid_contents(scan);
+    let text = format!(
+        "Offsets go backward at an index entry. Kafka would empty the whole segment and delete {} of valid batches.",
+        size_text(bytes)
+    );
+    Finding::new(FindingCode::OffsetsGoBack, Severity::Loss, text)
+        .file(file)
+        .at(scan.valid_up_to)
+        .offset(scan.base_offset)
+        .loses(bytes, records)
+        .next(list_repairs())
 }
 
 /// Returns the finding for a segment that is split.
 pub(super) fn split(file: &str, pieces: &[SplitPiece]) -> Finding {
     let bases: Vec<String> = pieces.iter().map(|piece| piece.base_offset.to_string()).collect();
-    Finding::new(
-        FindingCode::OffsetOverflow,
-        Severity::Warning,
-        format!(
-            "The offsets of this segment span more than 2^31. Kafka will split it into {} \
-             segments with base offsets {}.",
-            pieces.len(),
-            bases.join(" and ")
-        ),
-    )
-    .file(file)
+    let text = format!(
+        "The offsets of this segment span more than 2^31. Kafka will split it into {} segments with base offsets {}.",
+        pieces.len(),
+        bases.join(" and ")
+    );
+    Finding::new(FindingCode::OffsetOverflow, Severity::Warning, text).file(file)
 }
 
 /// Returns the finding for a segment that is split while it is opened, and that no piece replaces.
 pub(super) fn kept_whole(file: &str) -> Finding {
-    Finding::new(
-        FindingCode::OffsetOverflow,
-        Severity::Warning,
-        "None of the split segments starts at this base offset. Below the recovery point, Kafka \
-         keeps the original next to them, with incomplete indexes.",
-    )
-    .file(file)
-    .next("Check for duplicate records.")
+    let text = "None of the split segments starts at this base offset. Below the recovery point, Kafka keeps the \
+        original next to them, with incomplete indexes.";
+    Finding::new(FindingCode::OffsetOverflow, Severity::Warning, text).file(file).next("Check for duplicate records.")
 }
 
 /// Returns the finding for a segment that a piece overwrites.
 pub(super) fn replaced_by_piece(file: &str, base: Offset, len: u64) -> Finding {
-    Finding::new(
-        FindingCode::OffsetOverflow,
-        Severity::Loss,
-        format!(
-            "Splitting another segment creates one with the same base offset. Kafka would \
-             overwrite this segment ({}).",
-            size_text(len)
-        ),
-    )
-    .file(file)
-    .offset(base)
-    .loses(len, None)
-    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover()))
+    let text = format!(
+        "Splitting another segment creates one with the same base offset. Kafka would overwrite this segment ({}).",
+        size_text(len)
+    );
+    Finding::new(FindingCode::OffsetOverflow, Severity::Loss, text)
+        .file(file)
+        .offset(base)
+        .loses(len, None)
+        .next(list_repairs())
 }
 
 /// Returns the finding for segments that are kept after a truncated one.
 pub(super) fn later_segments_kept(base: Offset, end: Offset, next: Offset) -> Finding {
-    Finding::new(
-        FindingCode::DecisionTaken,
-        Severity::Warning,
-        format!(
-            "Only segment {base} is truncated, at offset {end}. The segments from offset {next} \
-             onward are kept, and Kafka loads them unchanged. Consumers skip from {end} to \
-             {next}. This replica will not fetch the missing records as a follower and cannot \
-             serve them as a leader."
-        ),
-    )
-    .offset(end)
+    let text = format!(
+        "Only segment {base} is truncated, at offset {end}. The segments from offset {next} onward are kept, and Kafka \
+         loads them unchanged. Consumers skip from {end} to {next}. This replica will not fetch the missing records as \
+         a follower and cannot serve them as a leader."
+    );
+    Finding::new(FindingCode::DecisionTaken, Severity::Warning, text).offset(end)
 }
 
 /// Returns the finding for a log that ends below its log start offset.
 pub(super) fn log_start_beyond_end(end: Offset, start: Offset, bytes: u64) -> Finding {
-    Finding::new(
-        FindingCode::LogStartBeyondEnd,
-        Severity::Loss,
-        format!(
-            "Kafka would delete all segments ({}): the log end offset {end} is below the \
-             checkpointed log start offset {start}.",
-            size_text(bytes)
-        ),
-    )
-    .offset(end)
-    .loses(bytes, None)
-    .next("Check log-start-offset-checkpoint in the log dir before you start the broker.")
+    let text = format!(
+        "Kafka would delete all segments ({}): the log end offset {end} is below the checkpointed log start offset \
+         {start}.",
+        size_text(bytes)
+    );
+    Finding::new(FindingCode::LogStartBeyondEnd, Severity::Loss, text)
+        .offset(end)
+        .loses(bytes, None)
+        .next("Check log-start-offset-checkpoint in the log dir before you start the broker.")
 }
 
 /// Returns the finding for a log that ends below the high watermark, when `leader` is proven to have the rest.
 pub(super) fn refetched_from(leader: i32, end: Offset, high_watermark: Offset) -> Finding {
-    Finding::new(
-        FindingCode::EndBelowHighWatermark,
-        Severity::Routine,
-        format!(
-            "The log end offset {end} is below the checkpointed high watermark {high_watermark}. \
-             Kafka will refetch the missing records from the leader, broker {leader}."
-        ),
-    )
-    .offset(end)
+    let text = format!(
+        "The log end offset {end} is below the checkpointed high watermark {high_watermark}. Kafka will refetch the \
+         missing records from the leader, broker {leader}."
+    );
+    Finding::new(FindingCode::EndBelowHighWatermark, Severity::Routine, text).offset(end)
 }
 
 /// Returns the finding for a log that ends below its high watermark.
 pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> Finding {
-    Finding::new(
-        FindingCode::EndBelowHighWatermark,
-        Severity::Loss,
-        format!(
-            "After startup, this replica lacks acknowledged records: it ends at {end}, below the \
-             high watermark {high_watermark}. That checkpoint is some seconds older than the last write."
-        ),
-    )
-    .offset(end)
-    .loses(0, None)
+    let text = format!(
+        "After startup, this replica lacks acknowledged records: it ends at {end}, below the high watermark \
+         {high_watermark}. That checkpoint is some seconds older than the last write."
+    );
+    Finding::new(FindingCode::EndBelowHighWatermark, Severity::Loss, text).offset(end).loses(0, None)
 }
 
 /// Returns the note that a transaction is open at the new end of the log. It is no warning, because the leader may have

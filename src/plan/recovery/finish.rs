@@ -3,15 +3,16 @@
 
 use std::sync::Arc;
 
-use super::need::{Interrupt, Need, WalkRequest, refused};
+use super::need::{Interrupt, Need, refused};
 use super::producers::Producers;
 use super::state::{LoadedSegment, RecoveryPhase, RecoveryState, name_of};
 use super::steps::StepOrder;
 use super::truncate::Ends;
 use super::{Recovery, findings};
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT};
-use crate::format::{offset_index, time_index};
-use crate::log::{Finding, FindingCode, OffsetLookup, OffsetSearch, ScanStop, Severity, WalkUntil};
+use crate::format::offset_index::{self, OffsetEntry};
+use crate::format::time_index;
+use crate::log::{Finding, FindingCode, OffsetLookup, ScanStop, SegmentScan, Severity, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
 use crate::plan::{LossReason, OnLoss, StepContent};
 use crate::terms::{Offset, Position};
@@ -73,12 +74,8 @@ impl Recovery {
             let is_found = if let Some(end) = state.segments.get(&base).and_then(|segment| segment.next_offset) {
                 end > first.max(base)
             } else {
-                let walked = self.facts.walk(WalkRequest {
-                    log: state.log_part(base),
-                    lookup: state.look_up(&self.facts, base, first)?,
-                    search: OffsetSearch::of(self.inputs.version),
-                    until: WalkUntil::Found,
-                })?;
+                let lookup = state.look_up(&self.facts, base, first)?;
+                let walked = self.walk(state.log_part(base), lookup, WalkUntil::Found)?;
                 if let Some(cause) = &walked.fatal {
                     return Err(refused(format!(
                         "{}: {cause}; startup fails when Kafka looks up the open transaction at \
@@ -105,10 +102,10 @@ impl Recovery {
 
     /// Returns the log end offset. Like Kafka, deletes all segments if it is below the log start offset.
     fn log_end(&self, state: &mut RecoveryState, checkpointed_start: Offset) -> Result<Offset, Interrupt> {
-        if let Some((base, segment)) = state.segments.iter().next_back().map(|(base, s)| (*base, s.clone())) {
+        if let Some((&base, &segment)) = state.segments.last_key_value() {
             let end = match segment.next_offset {
                 Some(end) => end,
-                None => self.walk_to_end(state, base, &segment)?,
+                None => self.walk_to_end(state, base, segment.len)?,
             };
             if end >= checkpointed_start {
                 return Ok(end);
@@ -151,30 +148,16 @@ impl Recovery {
 
     /// Returns the log end offset by following the last segment's headers from its last index entry on, as a clean load
     /// does. If that fails, a full scan shows whether the index or the segment is at fault.
-    fn walk_to_end(
-        &self,
-        state: &mut RecoveryState,
-        base: Offset,
-        segment: &LoadedSegment,
-    ) -> Result<Offset, Interrupt> {
+    fn walk_to_end(&self, state: &mut RecoveryState, base: Offset, len: u64) -> Result<Offset, Interrupt> {
         let index = name_of(base, FileKind::Index);
-        let mut from = Position(0);
-        let mut target = base;
-        if state.dir.get(&index).is_some_and(|file| file.len() > 0) {
-            let bytes = self.bytes(state, &index)?;
-            (from, target) = last_entry(&bytes, base);
-        }
+        let start = OffsetLookup { offset: base, position: Position(0) };
+        let has_entries = state.dir.get(&index).is_some_and(|file| file.len() > 0);
+        let lookup = if has_entries { last_entry(&self.bytes(state, &index)?, base) } else { start };
         let file = name_of(base, FileKind::Log);
-        let request = WalkRequest {
-            log: state.log_part(base),
-            lookup: OffsetLookup { offset: target, position: from },
-            search: OffsetSearch::of(self.inputs.version),
-            until: WalkUntil::End,
-        };
-        let walked = self.facts.walk(request)?;
-        let has_failed = walked.fatal.is_some() || walked.next_offset.is_none() && segment.len > 0;
+        let walked = self.walk(state.log_part(base), lookup, WalkUntil::End)?;
+        let has_failed = walked.fatal.is_some() || walked.next_offset.is_none() && len > 0;
         if has_failed
-            && (from, target) != (Position(0), base)
+            && lookup != start
             && let Some(end) = self.end_of_intact_segment(state, base)?
         {
             state.findings.push(findings::stale_last_entry(&index, walked.fatal.is_some()));
@@ -183,25 +166,22 @@ impl Recovery {
             }
         }
         if let Some(cause) = &walked.fatal {
-            let Some(scan) = self.facts.scan(base) else {
-                let scan = self.scan_request(state, base).into_iter().collect();
-                return Err(Interrupt::Need(Need::Scan(scan)));
-            };
+            let scan = self.scan_alone(state, base)?;
             state.findings.extend(findings::zeros_under_marker(scan, &file));
             let marker = if self.inputs.is_clean() { " despite the clean shutdown marker" } else { "" };
             return Err(refused(format!("{file}: {cause}; startup fails{marker}")));
         }
-        if walked.end.0 < segment.len {
-            state.findings.push(findings::untrimmed_tail(&file, walked.end, segment.len));
+        if walked.end.0 < len {
+            state.findings.push(findings::untrimmed_tail(&file, walked.end, len));
         }
-        if walked.next_offset.is_none() && segment.len > 0 {
-            state.findings.push(findings::end_not_found(target, base, segment.len, &file));
-            state.loss.add(LossReason::SegmentEmptied, segment.len, None);
+        if walked.next_offset.is_none() && len > 0 {
+            state.findings.push(findings::end_not_found(lookup.offset, base, len, &file));
+            state.loss.add(LossReason::SegmentEmptied, len, None);
             return Ok(base);
         }
         let end = walked.next_offset.unwrap_or(base);
         if self.checks_indexes() {
-            let is_beyond = (from, target) != (Position(0), base) && target >= end;
+            let is_beyond = lookup != start && lookup.offset >= end;
             let outdated = if is_beyond { Some(index) } else { self.time_index_beyond(state, base, end)? };
             state.findings.extend(outdated.map(|name| findings::index_beyond_end(&name, end)));
         }
@@ -226,15 +206,19 @@ impl Recovery {
     }
 
     /// Returns the end of a cleanly closed segment that lacks nothing.
-    fn end_of_intact_segment(&self, state: &mut RecoveryState, base: Offset) -> Result<Option<Offset>, Interrupt> {
+    fn end_of_intact_segment(&self, state: &RecoveryState, base: Offset) -> Result<Option<Offset>, Interrupt> {
         if !self.checks_indexes() {
             return Ok(None);
         }
-        let Some(scan) = self.facts.scan(base) else {
-            return Err(Interrupt::Need(Need::Scan(self.scan_request(state, base).into_iter().collect())));
-        };
+        let scan = self.scan_alone(state, base)?;
         let is_intact = scan.stop == ScanStop::EndOfFile && !scan.goes_back && !scan.signs.has_odd_header;
         Ok((is_intact && Some(scan.next_offset) == self.inputs.recovery_point).then_some(scan.next_offset))
+    }
+
+    /// Returns the scan of a segment, or requests it without reading ahead.
+    fn scan_alone(&self, state: &RecoveryState, base: Offset) -> Result<&SegmentScan, Interrupt> {
+        let need = || Interrupt::Need(Need::Scan(self.scan_request(state, base).into_iter().collect()));
+        self.facts.scan(base).ok_or_else(need)
     }
 
     /// Reports a log that ends below its checkpointed high watermark, and so lacks acknowledged records. That is only a
@@ -264,8 +248,7 @@ impl Recovery {
             if self.protects_acknowledged && is_settled && has_choice {
                 state.loss.add(LossReason::BatchesBehindCut, bytes, Some(0));
             }
-            let short = findings::end_below_high_watermark(log_end, high_watermark);
-            state.findings.push(short);
+            state.findings.push(findings::end_below_high_watermark(log_end, high_watermark));
         }
     }
 
@@ -301,9 +284,8 @@ impl Recovery {
 }
 
 /// Returns the position and offset of an offset index's last entry, or the segment's start if the index is empty.
-pub(super) fn last_entry(index: &[u8], base: Offset) -> (Position, Offset) {
-    offset_index::decode(index).next_back().map_or((Position(0), base), |entry| {
-        let position = u64::try_from(entry.position).unwrap_or(0);
-        (Position(position), base.plus(i64::from(entry.relative_offset)))
-    })
+pub(super) fn last_entry(index: &[u8], base: Offset) -> OffsetLookup {
+    let entry = offset_index::decode(index).next_back().unwrap_or(OffsetEntry { relative_offset: 0, position: 0 });
+    let position = Position(u64::try_from(entry.position).unwrap_or(0));
+    OffsetLookup { offset: base.plus(i64::from(entry.relative_offset)), position }
 }

@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
+use super::findings::list_repairs;
 use super::finish::last_entry;
-use super::need::{Interrupt, Need, ScanRequest, SegmentLocation, WalkRequest, refused};
+use super::need::{Interrupt, Need, ScanRequest, SegmentLocation, refused};
 use super::recover::Recovered;
 use super::state::{LoadedSegment, RecoveryPhase, RecoveryState, name_of};
 use super::{Recovery, producers};
@@ -17,11 +18,15 @@ use crate::format::file_name::{
 };
 use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::format::quantity::size_text;
+use crate::format::zeros::len_before_zeros;
 use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
-use crate::log::{Finding, FindingCode, LeaderEpochs, OffsetLookup, OffsetSearch, ScanStop, Severity, WalkUntil};
+use crate::log::{Finding, FindingCode, LeaderEpochs, ScanStop, Severity, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
 use crate::plan::{LossReason, SegmentSummary, StepContent};
-use crate::terms::{CommandLine, KafkaVersion, Offset, Position};
+use crate::terms::{KafkaVersion, Offset};
+
+pub(crate) const WRITE_TOPIC_ID: &str =
+    "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe.";
 
 /// Whether a segment has to be recovered as soon as it is opened.
 enum Broken {
@@ -51,15 +56,9 @@ impl Recovery {
             } else {
                 "Kafka will fail to start"
             };
-            state.findings.push(
-                Finding::new(
-                    FindingCode::PartitionMetadata,
-                    Severity::Warning,
-                    format!("partition.metadata is missing. {fate}."),
-                )
-                .file(PARTITION_METADATA)
-                .next("Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe."),
-            );
+            let text = format!("partition.metadata is missing. {fate}.");
+            let finding = Finding::new(FindingCode::PartitionMetadata, Severity::Warning, text);
+            state.findings.push(finding.file(PARTITION_METADATA).next(WRITE_TOPIC_ID));
             return Ok(());
         }
         let bytes = self.facts.file(PARTITION_METADATA)?.unwrap_or_default();
@@ -75,15 +74,10 @@ impl Recovery {
             let mut names = self.listing.iter().map(|entry| &entry.stamp.name);
             let severity =
                 if names.any(|name| name != PARTITION_METADATA) { Severity::Warning } else { Severity::Routine };
-            state.findings.push(
-                Finding::new(
-                    FindingCode::LeaderEpochsChanged,
-                    severity,
-                    "leader-epoch-checkpoint is missing. Kafka restores only the epochs of the \
-                     segments that it scans at startup.",
-                )
-                .file(LEADER_EPOCH_CHECKPOINT),
-            );
+            let text = "leader-epoch-checkpoint is missing. Kafka restores only the epochs of the segments that it \
+                scans at startup.";
+            let finding = Finding::new(FindingCode::LeaderEpochsChanged, severity, text);
+            state.findings.push(finding.file(LEADER_EPOCH_CHECKPOINT));
             state.dir.write(LEADER_EPOCH_CHECKPOINT, StepContent::new(Vec::new()))?;
             return Ok(());
         }
@@ -114,7 +108,6 @@ impl Recovery {
         if len > i32::MAX as u64 {
             return Err(refused(format!("{name} has {len} bytes, above the segment limit of 2147483647")));
         }
-        let segment = LoadedSegment { len, next_offset: None };
         if !state.summaries.contains_key(&base) {
             state.summaries.insert(base, SegmentSummary::unread(base, len));
         }
@@ -131,16 +124,13 @@ impl Recovery {
         };
         if let Broken::Yes(kind, finding) = broken {
             state.repaired.insert(base, kind);
-            let recovered = self.recover_segment(state, base, &segment)?;
-            match recovered {
-                Recovered::Segment(segment) => {
-                    state.segments.insert(base, segment);
-                }
+            match self.recover_segment(state, base, len)? {
+                Recovered::Segment(segment) => state.segments.insert(base, segment),
                 Recovered::Overflow(last_offset) => {
                     state.findings.extend(finding);
                     return self.split_segment(state, base, last_offset);
                 }
-                Recovered::OffsetsGoBack(_) => {
+                Recovered::OffsetsGoBack => {
                     return Err(refused(format!(
                         "{name}: offsets go backward at an index entry while the index is rebuilt"
                     )));
@@ -148,7 +138,7 @@ impl Recovery {
             }
             state.findings.extend(finding);
         } else {
-            state.segments.insert(base, segment);
+            state.segments.insert(base, LoadedSegment { len, next_offset: None });
         }
         state.phase = RecoveryPhase::Load(place + 1);
         Ok(())
@@ -181,7 +171,7 @@ impl Recovery {
             return Ok(());
         }
         let name = name_of(base, FileKind::TimeIndex);
-        let used = self.bytes(state, &name)?.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+        let used = len_before_zeros(&self.bytes(state, &name)?);
         state.dir.truncate(&name, used.next_multiple_of(time_index::ENTRY_LEN) as u64);
         Ok(())
     }
@@ -277,66 +267,53 @@ impl Recovery {
             return Ok(());
         }
         let mut range = (Offset(i64::MAX), Offset(i64::MIN));
-        for (base, _, name) in swaps.iter().filter(|(_, kind, _)| *kind == Some(FileKind::Log)) {
-            let end = self.swap_end(state, *base, name)?;
-            range = (range.0.min(*base), range.1.max(end));
+        let mut logs = Vec::new();
+        for (base, _, file) in swaps.into_iter().filter(|(_, kind, _)| *kind == Some(FileKind::Log)) {
+            let log = SegmentLocation { len: state.dir.get(&file).map_or(0, VirtualFile::len), file, start: 0 };
+            let end = self.swap_end(state, base, &log)?;
+            range = (range.0.min(base), range.1.max(end));
+            logs.push((base, log));
         }
         state.swap_range = Some(range);
-        self.check_swaps(state, range)?;
+        self.check_swaps(state, &logs, range)?;
         replace_originals(state, range);
         Ok(())
     }
 
     /// Returns the offset after the last batch of a `.log.swap` (`LogSegment.readNextOffset`).
-    fn swap_end(&self, state: &mut RecoveryState, base: Offset, name: &str) -> Result<Offset, Interrupt> {
+    fn swap_end(&self, state: &mut RecoveryState, base: Offset, log: &SegmentLocation) -> Result<Offset, Interrupt> {
         let index = segment_file_name(base, FileKind::Index) + SWAP_SUFFIX;
-        let mut from = Position(0);
-        let mut target = base;
-        if state.dir.contains(&index) {
-            let bytes = self.bytes(state, &index)?;
-            (from, target) = last_entry(&bytes, base);
-        } else {
+        let lookup = last_entry(&self.bytes(state, &index)?, base);
+        if !state.dir.contains(&index) {
             // Kafka creates the index at full size when it looks for the end, and then trusts its zeros.
             let size = u64::try_from(self.inputs.config.segment_index_bytes).unwrap_or(0);
             let entry_len = offset_index::ENTRY_LEN as u64;
             state.dir.allocate(&index, size / entry_len * entry_len)?;
         }
-        let len = state.dir.get(name).map_or(0, VirtualFile::len);
-        let request = WalkRequest {
-            log: SegmentLocation { file: name.to_owned(), start: 0, len },
-            lookup: OffsetLookup { offset: target, position: from },
-            search: OffsetSearch::of(self.inputs.version),
-            until: WalkUntil::End,
-        };
-        let walked = self.facts.walk(request)?;
+        let walked = self.walk(log.clone(), lookup, WalkUntil::End)?;
         match &walked.fatal {
-            Some(cause) => Err(refused(format!("{name}: {cause}"))),
+            Some(cause) => Err(refused(format!("{}: {cause}", log.file))),
             None => Ok(walked.next_offset.unwrap_or(base)),
         }
     }
 
     /// Reports data loss if a damaged swap would replace its originals. Kafka does not check this.
-    fn check_swaps(&self, state: &mut RecoveryState, range: (Offset, Offset)) -> Result<(), Interrupt> {
-        let logs: Vec<(Offset, String, u64)> = state
-            .dir
-            .iter()
-            .filter_map(|(name, file)| match PartitionFile::parse(name) {
-                PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => {
-                    Some((offset, name.to_owned(), file.len()))
-                }
-                _ => None,
-            })
-            .collect();
+    fn check_swaps(
+        &self,
+        state: &mut RecoveryState,
+        logs: &[(Offset, SegmentLocation)],
+        range: (Offset, Offset),
+    ) -> Result<(), Interrupt> {
         let side = |base, kind| {
             let name = segment_file_name(base, kind) + SWAP_SUFFIX;
             state.dir.source(&name).map(str::to_owned)
         };
         let missing: Vec<ScanRequest> = logs
             .iter()
-            .filter(|(base, _, _)| self.facts.scan(*base).is_none())
-            .map(|(base, name, len)| ScanRequest {
+            .filter(|(base, _)| self.facts.scan(*base).is_none())
+            .map(|(base, log)| ScanRequest {
                 base_offset: *base,
-                log: SegmentLocation { file: name.clone(), start: 0, len: *len },
+                log: log.clone(),
                 offset_index_file: side(*base, FileKind::Index),
                 time_index_file: side(*base, FileKind::TimeIndex),
                 limits: self.inputs.config.limits(),
@@ -351,29 +328,25 @@ impl Recovery {
             .filter(|(name, _)| is_original(name, range) && PartitionFile::parse(name).is_log())
             .map(|(_, file)| file.len())
             .sum();
-        for (base, name, _) in logs {
-            let Some(scan) = self.facts.scan(base) else {
-                continue;
-            };
-            if scan.stop != ScanStop::EndOfFile && originals > 0 {
-                state.findings.push(
-                    Finding::new(
-                        FindingCode::SwapIncomplete,
-                        Severity::Loss,
-                        format!(
-                            "Kafka would replace {} of original segments with this file, but its \
-                             valid batches end at byte {} of {}.",
-                            size_text(originals),
-                            scan.valid_up_to,
-                            scan.file_len
-                        ),
-                    )
-                    .file(name)
+        for (base, log) in logs {
+            if let Some(scan) = self.facts.scan(*base)
+                && scan.stop != ScanStop::EndOfFile
+                && originals > 0
+            {
+                let text = format!(
+                    "Kafka would replace {} of original segments with this file, but its valid batches end at byte {} \
+                     of {}.",
+                    size_text(originals),
+                    scan.valid_up_to,
+                    scan.file_len
+                );
+                let finding = Finding::new(FindingCode::SwapIncomplete, Severity::Loss, text)
+                    .file(&log.file)
                     .at(scan.valid_up_to)
                     .offset(scan.next_offset)
                     .loses(originals, None)
-                    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover())),
-                );
+                    .next(list_repairs());
+                state.findings.push(finding);
                 state.loss.add(LossReason::SwapIncomplete, originals, None);
             }
         }
@@ -383,18 +356,13 @@ impl Recovery {
 
 /// Removes indexes without a `.log`.
 fn drop_orphaned_indexes(state: &mut RecoveryState) {
-    let orphans: Vec<String> = state
-        .dir
-        .names()
-        .filter(|name| match PartitionFile::parse(name) {
-            PartitionFile::Segment { offset, kind } => {
-                matches!(kind, FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex)
-                    && !state.dir.contains(&name_of(offset, FileKind::Log))
-            }
-            _ => false,
-        })
-        .map(str::to_owned)
-        .collect();
+    let is_orphan = |name: &&str| match PartitionFile::parse(name) {
+        PartitionFile::Segment { offset, kind } => {
+            kind.is_index() && !state.dir.contains(&name_of(offset, FileKind::Log))
+        }
+        _ => false,
+    };
+    let orphans: Vec<String> = state.dir.names().filter(is_orphan).map(str::to_owned).collect();
     for name in orphans {
         let text = "This index has no segment. Kafka will delete it at startup.";
         state.findings.push(Finding::new(FindingCode::IndexOrphaned, Severity::Warning, text).file(name.clone()));
@@ -403,9 +371,8 @@ fn drop_orphaned_indexes(state: &mut RecoveryState) {
 }
 
 fn leftover(state: &mut RecoveryState, name: &str, what: &str) {
-    state.findings.push(
-        Finding::new(FindingCode::Leftover, Severity::Routine, format!("Stale file. {what}")).file(name.to_owned()),
-    );
+    let text = format!("Stale file. {what}");
+    state.findings.push(Finding::new(FindingCode::Leftover, Severity::Routine, text).file(name));
     state.dir.remove(name);
 }
 

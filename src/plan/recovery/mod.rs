@@ -31,14 +31,18 @@ use std::collections::VecDeque;
 use decide::KafkaOutcome;
 use state::{RecoveryPhase, RecoveryState};
 
-use self::need::{Interrupt, SuppliedFacts};
+use self::need::{Interrupt, SuppliedFacts, refused};
 use super::virtual_dir::{DirEntry, VirtualDir, VirtualFile};
 use super::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
 use crate::format::file_name::{DirName, SWAP_SUFFIX};
-use crate::log::{CutFound, Finding, FindingCode, ReplayedEvents, SegmentScan, SegmentSplit, Severity, WalkedEnd};
+use crate::log::{
+    CutFound, Finding, FindingCode, OffsetLookup, OffsetSearch, ReplayedEvents, SegmentScan, SegmentSplit, Severity,
+    WalkUntil, WalkedEnd,
+};
 use crate::plan::copy_proof::CopyProof;
 use crate::terms::{Order, Position};
 
+pub(crate) use load::WRITE_TOPIC_ID;
 pub(crate) use need::{CutRequest, LookupRequest, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
 
 pub use need::{Need, SegmentLocation};
@@ -49,11 +53,14 @@ pub use need::{Need, SegmentLocation};
 pub struct Recovery {
     dir_name: String,
     is_delete: bool,
-    is_tiered: bool,
-    protects_acknowledged: bool,
+    /// Whether the topic uses tiered storage. Its log then starts at the checkpoint, before the first local segment.
+    pub(crate) is_tiered: bool,
+    /// Whether cutting a corrupt or torn batch below the high watermark needs a decision, like cutting valid records.
+    pub(crate) protects_acknowledged: bool,
     /// The segments whose invalid end no repair can restore.
     lost_tails: Vec<String>,
-    proof: Option<CopyProof>,
+    /// How much of the replica its leader is proved to have.
+    pub(crate) proof: Option<CopyProof>,
     /// How many later scans come with each request.
     scans_ahead: usize,
     /// Sorted by name.
@@ -91,32 +98,11 @@ impl Recovery {
         }
     }
 
-    /// Sets whether the topic uses tiered storage. Its log then starts at the checkpoint, before the first local
-    /// segment.
-    #[must_use]
-    pub(crate) fn tiered(self, is_tiered: bool) -> Self {
-        Self { is_tiered, ..self }
-    }
-
-    /// Sets whether cutting a corrupt or torn batch below the high watermark needs a decision, like cutting valid
-    /// records.
-    #[must_use]
-    pub(crate) fn protecting_acknowledged(self, protects_acknowledged: bool) -> Self {
-        Self { protects_acknowledged, ..self }
-    }
-
-    /// Sets how much of the replica its leader is proved to have.
-    #[must_use]
-    pub(crate) fn with_proof(self, proof: Option<CopyProof>) -> Self {
-        Self { proof, ..self }
-    }
-
     /// Limits how many upcoming segments each scan request lists. The list is rebuilt for every segment, so it should
     /// be no longer than what the caller reads in parallel.
     #[must_use]
     pub(crate) fn reading_ahead(self, scans: usize) -> Self {
-        let scans_ahead = scans.min(self.scans_ahead);
-        Self { scans_ahead, ..self }
+        Self { scans_ahead: scans.min(self.scans_ahead), ..self }
     }
 
     /// Advances as far as possible and returns the data that is needed next.
@@ -126,7 +112,7 @@ impl Recovery {
     )]
     pub fn next(&mut self) -> Need {
         // A phase borrows `self` while it mutates the state, so the state is swapped out for each phase.
-        let mut state = RecoveryState::new(VirtualDir::default());
+        let mut state = RecoveryState::default();
         while self.stopped.is_none() && self.state.phase != RecoveryPhase::Done {
             if let Some(need) = self.next_pending() {
                 return need;
@@ -206,15 +192,20 @@ impl Recovery {
         }
     }
 
+    /// Returns the result of Kafka's walk over the batch headers in `log`.
+    fn walk(&self, log: SegmentLocation, lookup: OffsetLookup, until: WalkUntil) -> Result<&WalkedEnd, Interrupt> {
+        self.facts.walk(WalkRequest { log, lookup, search: OffsetSearch::of(self.inputs.version), until })
+    }
+
     /// Answers [`Need::Read`]; `None` if the file is not there any more.
-    pub fn supply_file(&mut self, file: &str, bytes: Option<Vec<u8>>) {
-        self.facts.add_file(file, bytes);
+    pub fn supply_file(&mut self, file: String, bytes: Option<Vec<u8>>) {
+        self.facts.files.insert(file, bytes);
     }
 
     /// Answers one request of [`Need::Scan`].
     pub fn supply_scan(&mut self, scan: SegmentScan) {
         let base = scan.base_offset;
-        self.facts.add_scan(scan);
+        self.facts.scans.insert(base, scan);
         // The segments after a truncation are scanned only to count their records.
         if !self.pending.is_empty() {
             self.facts.put_aside(base);
@@ -226,33 +217,28 @@ impl Recovery {
         self.lost_tails.push(file.to_owned());
     }
 
-    /// Answers [`Need::Replay`].
-    pub fn supply_replay(&mut self, request: &ReplayRequest, replayed: ReplayedEvents) {
+    pub fn supply_replay(&mut self, request: ReplayRequest, replayed: ReplayedEvents) {
         if replayed.fatal.is_some() {
             // Kafka stops here, so the later segments are not needed.
             self.pending.clear();
         }
-        self.facts.add_replay(request, replayed);
+        self.facts.replays.insert(request, replayed);
     }
 
-    /// Answers [`Need::Walk`].
-    pub fn supply_walk(&mut self, request: &WalkRequest, walked: WalkedEnd) {
-        self.facts.add_walk(request, walked);
+    pub fn supply_walk(&mut self, request: WalkRequest, walked: WalkedEnd) {
+        self.facts.walks.insert(request, walked);
     }
 
-    /// Answers [`Need::Cut`].
-    pub fn supply_cut(&mut self, request: &CutRequest, found: CutFound) {
-        self.facts.add_cut(request, found);
+    pub fn supply_cut(&mut self, request: CutRequest, found: CutFound) {
+        self.facts.cuts.insert(request, found);
     }
 
-    /// Answers [`Need::Lookup`].
-    pub fn supply_lookup(&mut self, request: &LookupRequest, position: Position) {
-        self.facts.add_lookup(request, position);
+    pub fn supply_lookup(&mut self, request: LookupRequest, position: Position) {
+        self.facts.lookups.insert(request, position);
     }
 
-    /// Answers [`Need::Split`].
-    pub fn supply_split(&mut self, request: &SplitRequest, split: SegmentSplit) {
-        self.facts.add_split(request, split);
+    pub fn supply_split(&mut self, request: SplitRequest, split: SegmentSplit) {
+        self.facts.splits.insert(request, split);
     }
 
     /// Returns the plan, once `next` has returned `Need::Done`. The plan has no steps if the log was refused, if a
@@ -278,7 +264,7 @@ impl Recovery {
         let steps = if untouched {
             Vec::new()
         } else if set_aside {
-            self.set_aside_steps()
+            decide::emptying_steps(&self.listing, self.topic_id_is_bad())
         } else {
             steps::steps(&self.listing, &self.state, self.inputs.on_loss)
         };
@@ -293,7 +279,6 @@ impl Recovery {
                 findings.extend(stop_finding(&verdict, refuses_truncation));
                 verdict
             }
-            None if no_effect => Verdict::Nothing,
             None if steps.is_empty() => Verdict::Nothing,
             None if let Some(truncation) = self.state.truncation => Verdict::Truncate(truncation),
             None => Verdict::Recover,
@@ -308,10 +293,7 @@ impl Recovery {
             segments: self.state.summaries.into_values().collect(),
             log_start_offset: if ends { self.state.log_start_offset } else { None },
             log_end_offset: if ends { self.state.log_end_offset } else { None },
-            recovery_point: match self.kafka_outcome {
-                Some(kafkas_way) => kafkas_way.recovery_point,
-                None => self.inputs.recovery_point,
-            },
+            recovery_point: self.kafka_outcome.map_or(self.inputs.recovery_point, |outcome| outcome.recovery_point),
             high_watermark: self.inputs.high_watermark,
             config: self.inputs.config,
             scan_bytes: self.state.scan_bytes,
@@ -337,8 +319,7 @@ impl Recovery {
         let version = self.inputs.version;
         let why = format!("Kafka {version} must complete an interrupted compaction or split itself");
         if self.inputs.truncation.is_some() {
-            let cause = format!("{why} first ({name})");
-            return Err(Interrupt::Stop(Verdict::Refused { cause }));
+            return Err(refused(format!("{why} first ({name})")));
         }
         let text =
             format!("{why}. krescue leaves the partition unchanged, and did not check what startup will truncate.");
@@ -351,17 +332,12 @@ impl Recovery {
 
 /// Returns the finding that explains why a log stays unchanged.
 fn stop_finding(verdict: &Verdict, refuses_truncation: bool) -> Option<Finding> {
-    match verdict {
-        Verdict::Refused { cause } if refuses_truncation => {
-            Some(Finding::new(FindingCode::Refused, Severity::Warning, format!("Not truncated: {cause}.")))
-        }
-        Verdict::Refused { cause } => Some(
-            Finding::new(FindingCode::Refused, Severity::Fatal, format!("Kafka cannot load this partition: {cause}."))
-                .next(
-                    "Restore that file from a backup, or move it out of the directory. Then check \
-                 again, to see which records are lost without it.",
-                ),
-        ),
-        _ => None,
+    let Verdict::Refused { cause } = verdict else { return None };
+    if refuses_truncation {
+        return Some(Finding::new(FindingCode::Refused, Severity::Warning, format!("Not truncated: {cause}.")));
     }
+    let text = format!("Kafka cannot load this partition: {cause}.");
+    let next = "Restore that file from a backup, or move it out of the directory. Then check again, to see which \
+        records are lost without it.";
+    Some(Finding::new(FindingCode::Refused, Severity::Fatal, text).next(next))
 }

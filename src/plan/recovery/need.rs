@@ -27,20 +27,17 @@ pub struct SegmentLocation {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScanRequest {
     pub base_offset: Offset,
-    /// The bytes to scan.
     pub log: SegmentLocation,
     /// The file on disk that the rebuilt offset index may equal.
     pub offset_index_file: Option<String>,
     /// The file on disk that the rebuilt time index may equal.
     pub time_index_file: Option<String>,
-    /// The settings that determine the index entries.
     pub limits: SegmentLimits,
 }
 
 /// A request to replay a segment's producer state, without verifying checksums (`ProducerReplay`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ReplayRequest {
-    /// The bytes to replay.
     pub log: SegmentLocation,
     /// The first offset. The batch that contains it is replayed in full.
     pub from: OffsetLookup,
@@ -52,25 +49,21 @@ pub struct ReplayRequest {
 /// A request to read a segment's batch headers, starting at an index entry (`NextOffsetWalk`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct WalkRequest {
-    /// The bytes to read.
     pub log: SegmentLocation,
     /// The offset to look for first.
     pub lookup: OffsetLookup,
     pub search: OffsetSearch,
-    /// The condition that ends the walk.
     pub until: WalkUntil,
 }
 
 /// A request to find the position at which a segment is truncated (`CutSearch`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct CutRequest {
-    /// The bytes to search.
     pub log: SegmentLocation,
     /// The position of the batch at which the search starts.
     pub from: Position,
     /// The position of the first batch whose timestamp is considered.
     pub timestamps_from: Position,
-    /// The offset to truncate to.
     pub target: Offset,
     pub search: OffsetSearch,
 }
@@ -78,7 +71,6 @@ pub struct CutRequest {
 /// A request to look up an offset in an offset index on disk (`OffsetIndexSearch`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct LookupRequest {
-    /// The index's name.
     pub file: String,
     /// The number of bytes of the index to use.
     pub len: u64,
@@ -89,34 +81,23 @@ pub struct LookupRequest {
 /// A request to split a segment (`SplitWalk`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct SplitRequest {
-    /// The bytes to split.
     pub log: SegmentLocation,
-    /// The settings that determine the index entries.
     pub limits: SegmentLimits,
     /// How often Kafka adds index entries while it splits.
     pub indexing: SplitIndexing,
 }
 
-/// The data that the state machine needs in order to continue.
+/// The data that the state machine needs in order to continue. Each variant has a `supply_*` method for its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Need {
-    /// The contents of a small file. Answer with `supply_file`.
-    Read {
-        /// The file's name in the partition directory.
-        file: String,
-    },
-    /// Answer with `supply_lookup`.
+    /// The contents of the small file with this name in the partition directory.
+    Read(String),
     Lookup(LookupRequest),
-    /// Full scans of segments, in the order of use. Answer each with `supply_scan` when it is ready. `next` may be
-    /// called before all are answered.
+    /// Full scans of segments, in the order of use. `next` may be called before all are answered.
     Scan(Vec<ScanRequest>),
-    /// Answer with `supply_replay`.
     Replay(ReplayRequest),
-    /// Answer with `supply_walk`.
     Walk(WalkRequest),
-    /// Answer with `supply_cut`.
     Cut(CutRequest),
-    /// Answer with `supply_split`.
     Split(SplitRequest),
     /// Nothing more is needed: the plan is complete.
     Done,
@@ -150,55 +131,27 @@ impl From<NotAFile> for Interrupt {
 /// The answers to the machine's needs.
 #[derive(Debug, Default)]
 pub(super) struct SuppliedFacts {
-    files: HashMap<String, Option<Vec<u8>>>,
-    scans: HashMap<Offset, SegmentScan>,
+    pub(super) files: HashMap<String, Option<Vec<u8>>>,
+    pub(super) scans: HashMap<Offset, SegmentScan>,
     /// The memory of the producer events in the scans that were put aside.
     kept_bytes: usize,
-    replays: HashMap<ReplayRequest, ReplayedEvents>,
-    lookups: HashMap<LookupRequest, Position>,
-    walks: HashMap<WalkRequest, WalkedEnd>,
-    cuts: HashMap<CutRequest, CutFound>,
-    splits: HashMap<SplitRequest, SegmentSplit>,
+    pub(super) replays: HashMap<ReplayRequest, ReplayedEvents>,
+    pub(super) lookups: HashMap<LookupRequest, Position>,
+    pub(super) walks: HashMap<WalkRequest, WalkedEnd>,
+    pub(super) cuts: HashMap<CutRequest, CutFound>,
+    pub(super) splits: HashMap<SplitRequest, SegmentSplit>,
 }
 
 impl SuppliedFacts {
-    pub(super) fn add_file(&mut self, file: &str, bytes: Option<Vec<u8>>) {
-        self.files.insert(file.to_owned(), bytes);
-    }
-
-    pub(super) fn add_scan(&mut self, scan: SegmentScan) {
-        self.scans.insert(scan.base_offset, scan);
-    }
-
-    pub(super) fn add_replay(&mut self, request: &ReplayRequest, replayed: ReplayedEvents) {
-        self.replays.insert(request.clone(), replayed);
-    }
-
-    pub(super) fn add_walk(&mut self, request: &WalkRequest, walked: WalkedEnd) {
-        self.walks.insert(request.clone(), walked);
-    }
-
-    pub(super) fn add_cut(&mut self, request: &CutRequest, found: CutFound) {
-        self.cuts.insert(request.clone(), found);
-    }
-
     pub(super) fn cut(&self, request: CutRequest) -> Result<&CutFound, Interrupt> {
         self.cuts.get(&request).ok_or(Interrupt::Need(Need::Cut(request)))
-    }
-
-    pub(super) fn add_lookup(&mut self, request: &LookupRequest, position: Position) {
-        self.lookups.insert(request.clone(), position);
-    }
-
-    pub(super) fn add_split(&mut self, request: &SplitRequest, split: SegmentSplit) {
-        self.splits.insert(request.clone(), split);
     }
 
     /// Returns a file's bytes; `None` if it is gone from disk.
     pub(super) fn file(&self, file: &str) -> Result<Option<&[u8]>, Interrupt> {
         match self.files.get(file) {
             Some(bytes) => Ok(bytes.as_deref()),
-            None => Err(Interrupt::Need(Need::Read { file: file.to_owned() })),
+            None => Err(Interrupt::Need(Need::Read(file.to_owned()))),
         }
     }
 
@@ -211,30 +164,21 @@ impl SuppliedFacts {
     }
 
     pub(super) fn walk(&self, request: WalkRequest) -> Result<&WalkedEnd, Interrupt> {
-        match self.walks.get(&request) {
-            Some(walked) => Ok(walked),
-            None => Err(Interrupt::Need(Need::Walk(request))),
-        }
+        self.walks.get(&request).ok_or(Interrupt::Need(Need::Walk(request)))
     }
 
     pub(super) fn lookup(&self, request: LookupRequest) -> Result<Position, Interrupt> {
-        match self.lookups.get(&request) {
-            Some(position) => Ok(*position),
-            None => Err(Interrupt::Need(Need::Lookup(request))),
-        }
+        self.lookups.get(&request).copied().ok_or(Interrupt::Need(Need::Lookup(request)))
     }
 
     pub(super) fn split(&self, request: SplitRequest) -> Result<&SegmentSplit, Interrupt> {
-        match self.splits.get(&request) {
-            Some(split) => Ok(split),
-            None => Err(Interrupt::Need(Need::Split(request))),
-        }
+        self.splits.get(&request).ok_or(Interrupt::Need(Need::Split(request)))
     }
 
     /// Checks whether `need`, an item of [`Interrupt::Needs`], is answered.
     pub(super) fn answers(&self, need: &Need) -> bool {
         match need {
-            Need::Read { file } => self.files.contains_key(file),
+            Need::Read(file) => self.files.contains_key(file),
             Need::Lookup(request) => self.lookups.contains_key(request),
             Need::Scan(requests) => requests.iter().all(|request| self.scans.contains_key(&request.base_offset)),
             Need::Replay(request) => self.replays.contains_key(request),

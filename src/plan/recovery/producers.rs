@@ -24,7 +24,8 @@ pub(super) struct Producers<'a> {
     /// The snapshots that this manager knows in addition to [`VirtualDir::snapshots`]. Listing those too for each
     /// recovered segment would take quadratic time.
     snapshots: BTreeSet<Offset>,
-    map_end: Offset,
+    /// The offset up to which the state is known (`mapEndOffset`).
+    pub(super) map_end: Offset,
     snapshot_end: Offset,
     /// The offset at which the state was last loaded: that of a snapshot, or the log start offset.
     pub(super) loaded_from: Offset,
@@ -65,11 +66,6 @@ impl<'a> Producers<'a> {
 
     fn newest_snapshot(&self, dir: &VirtualDir) -> Option<Offset> {
         dir.snapshots(..).next_back().max(self.snapshots.last().copied())
-    }
-
-    /// Sets the offset up to which the state is known (`updateMapEndOffset`).
-    pub(super) fn set_end(&mut self, end: Offset) {
-        self.map_end = end;
     }
 
     /// Writes a snapshot of the present state, if it is newer than the last (`takeSnapshot`).
@@ -118,7 +114,12 @@ impl<'a> Producers<'a> {
                 if marks.contains(&base) {
                     self.take_snapshot(&mut state.dir)?;
                 }
-                self.replay(state, base, from, to)?;
+                let fail = |cause: &str| refused(format!("{}: {cause}", name_of(base, FileKind::Log)));
+                let replayed = self.replayed(state, base, from, to)?;
+                if let Some(cause) = &replayed.fatal {
+                    return Err(fail(cause));
+                }
+                self.state.apply_group(&replayed.events).map_err(|cause| fail(&cause))?;
             }
         }
         self.map_end = target;
@@ -158,21 +159,6 @@ impl<'a> Producers<'a> {
             to: to.map(look_up).transpose()?,
             search: OffsetSearch::of(self.inputs.version),
         })
-    }
-
-    fn replay(
-        &mut self,
-        state: &RecoveryState,
-        base: Offset,
-        from: Offset,
-        to: Option<Offset>,
-    ) -> Result<(), Interrupt> {
-        let file = name_of(base, FileKind::Log);
-        let replayed = self.replayed(state, base, from, to)?;
-        if let Some(cause) = &replayed.fatal {
-            return Err(refused(format!("{file}: {cause}")));
-        }
-        self.state.apply_group(&replayed.events).map_err(|cause| refused(format!("{file}: {cause}")))
     }
 
     /// Removes the snapshots outside the log, and loads the newest one unless the state is at `log_end` already.
@@ -228,15 +214,9 @@ impl<'a> Producers<'a> {
                     state.dir.remove(&name);
                     let older = self.newest_snapshot(&state.dir);
                     let bytes = replayed.extend_to(state, older.unwrap_or(log_start));
-                    state.findings.push(
-                        Finding::new(
-                            FindingCode::SnapshotCorrupt,
-                            Severity::Warning,
-                            format!("{}. {}", error.kafka_text(), rebuild_text(older, log_start, bytes)),
-                        )
-                        .file(name)
-                        .offset(offset),
-                    );
+                    let text = format!("{}. {}", error.kafka_text(), rebuild_text(older, log_start, bytes));
+                    let finding = Finding::new(FindingCode::SnapshotCorrupt, Severity::Warning, text);
+                    state.findings.push(finding.file(name).offset(offset));
                 }
             }
         }
@@ -285,7 +265,7 @@ fn with_older_snapshots(interrupt: Interrupt, state: &RecoveryState, count: usiz
     let names = state.dir.snapshots(..).rev().take(count);
     let names = names.map(|offset| name_of(offset, FileKind::Snapshot));
     let on_disk = names.filter(|name| matches!(state.dir.get(name), Some(VirtualFile::OnDisk { .. })));
-    let reads = on_disk.map(|name| Need::Read { file: state.source_of(&name) });
+    let reads = on_disk.map(|name| Need::Read(state.source_of(&name)));
     Interrupt::Needs([first].into_iter().chain(reads).collect())
 }
 

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::finish::last_entry;
-use super::need::{Interrupt, Need, ReplayRequest, ScanRequest, SegmentLocation, SplitRequest, WalkRequest, refused};
+use super::need::{Interrupt, Need, ReplayRequest, ScanRequest, SegmentLocation, SplitRequest, refused};
 use super::producers::Producers;
 use super::state::{LoadedSegment, RecoveryPhase, RecoveryState, name_of};
 use super::{Recovery, findings};
 use crate::format::file_name::FileKind;
-use crate::format::txn_index::AbortedTxn;
+use crate::format::txn_index::{self, AbortedTxn};
 use crate::format::{offset_index, time_index};
 use crate::log::{
     OffsetLookup, OffsetSearch, RebuiltIndex, ScanStop, SegmentScan, SplitIndexing, SplitPiece, WalkUntil,
@@ -29,8 +29,8 @@ pub(super) const SCANS_AHEAD: usize = 32;
 pub(super) enum Recovered {
     /// The segment ends at its last valid batch.
     Segment(LoadedSegment),
-    /// Kafka would empty the segment. The value is its original length.
-    OffsetsGoBack(u64),
+    /// Kafka would empty the segment.
+    OffsetsGoBack,
     /// A batch ends at this offset, which does not fit the segment.
     Overflow(Offset),
 }
@@ -39,24 +39,20 @@ impl Recovery {
     /// Recovers the unflushed segment `base`. If it is truncated, the later segments are deleted, unless the decision
     /// keeps them.
     pub(super) fn recover_next(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
-        let Some(segment) = state.segments.get(&base).cloned() else {
+        let Some(&LoadedSegment { len, .. }) = state.segments.get(&base) else {
             state.phase = RecoveryPhase::Finish;
             return Ok(());
         };
-        let len = segment.len;
-        let truncated = match self.recover_segment(state, base, &segment)? {
+        let truncated = match self.recover_segment(state, base, len)? {
             Recovered::Segment(segment) => {
-                let truncated = segment.len < len;
                 state.segments.insert(base, segment);
-                truncated
+                segment.len < len
             }
-            Recovered::OffsetsGoBack(len) => {
+            Recovered::OffsetsGoBack => {
                 self.empty_segment(state, base)?;
                 len > 0
             }
-            Recovered::Overflow(last_offset) => {
-                return self.split_segment(state, base, last_offset);
-            }
+            Recovered::Overflow(last_offset) => return self.split_segment(state, base, last_offset),
         };
         let keeps_later = self.inputs.on_loss == OnLoss::CutHere;
         if truncated && keeps_later {
@@ -66,8 +62,8 @@ impl Recovery {
             state.phase = RecoveryPhase::Finish;
             return Ok(());
         }
-        let next = state.segments.range((std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded)).next();
-        state.phase = next.map_or(RecoveryPhase::Finish, |(base, _)| RecoveryPhase::Recover(*base));
+        let next = state.segments_after(base).next();
+        state.phase = next.map_or(RecoveryPhase::Finish, |(base, _)| RecoveryPhase::Recover(base));
         Ok(())
     }
 
@@ -76,13 +72,13 @@ impl Recovery {
         &self,
         state: &mut RecoveryState,
         base: Offset,
-        segment: &LoadedSegment,
+        len: u64,
     ) -> Result<Recovered, Interrupt> {
         let scan = self.scan(state, base)?;
         let log_start = self.inputs.log_start_or_zero();
         let mut producers = Producers::open(&self.inputs, &self.facts, &state.dir)?;
         producers.rebuild(state, log_start, base, false)?;
-        let aborted = self.apply_events(state, &mut producers, scan, segment)?;
+        let aborted = self.apply_events(state, &mut producers, scan, len)?;
         let skips_epochs = self.is_kafka_2() && matches!(state.phase, RecoveryPhase::Load(_));
         if !skips_epochs {
             for entry in &scan.epochs {
@@ -101,19 +97,17 @@ impl Recovery {
         }
         let txn = name_of(base, FileKind::TxnIndex);
         if state.dir.contains(&txn) || !aborted.is_empty() {
-            state.dir.write(&txn, StepContent::new(encode_aborted(&aborted)))?;
+            state.dir.write(&txn, StepContent::new(txn_index::encode(&aborted)))?;
         }
         // If the damage is in one place, the segment can be truncated there.
         let cuts_here = self.inputs.on_loss == OnLoss::CutHere && scan.valid_up_to.0 < scan.file_len;
         match scan.stop {
             ScanStop::OffsetsGoBack { .. } if cuts_here => {}
-            ScanStop::OffsetsGoBack { .. } => return Ok(Recovered::OffsetsGoBack(segment.len)),
-            ScanStop::OffsetOverflow { last_offset } => {
-                return Ok(Recovered::Overflow(last_offset));
-            }
+            ScanStop::OffsetsGoBack { .. } => return Ok(Recovered::OffsetsGoBack),
+            ScanStop::OffsetOverflow { last_offset } => return Ok(Recovered::Overflow(last_offset)),
             _ => {}
         }
-        if scan.valid_up_to.0 < segment.len {
+        if scan.valid_up_to.0 < len {
             self.note_cut(state, scan);
         }
         state.dir.truncate(&name_of(base, FileKind::Log), scan.valid_up_to.0);
@@ -121,7 +115,7 @@ impl Recovery {
         put_index(state, &name_of(base, FileKind::TimeIndex), &scan.time_index)?;
         producers.take_snapshot(&mut state.dir)?;
         Ok(Recovered::Segment(LoadedSegment {
-            len: scan.valid_up_to.0.min(segment.len),
+            len: scan.valid_up_to.0.min(len),
             next_offset: self.trusts_end(scan).then_some(scan.next_offset),
         }))
     }
@@ -137,19 +131,11 @@ impl Recovery {
             let after = |offset: Offset| state.log_files.partition_point(|(base, _)| *base <= offset);
             // The segment that holds the recovery point is the first unflushed one.
             let first = after(base).max(after(point).saturating_sub(1));
-            unflushed.extend(
-                state
-                    .log_files
-                    .iter()
-                    .skip(first)
-                    .map(|(base, _)| *base)
-                    .filter(|base| self.facts.scan(*base).is_none())
-                    .take(self.scans_ahead),
-            );
+            let bases = state.log_files.iter().skip(first).map(|(base, _)| *base);
+            unflushed.extend(bases.filter(|base| self.facts.scan(*base).is_none()).take(self.scans_ahead));
         }
-        Err(Interrupt::Need(Need::Scan(
-            std::iter::once(base).chain(unflushed).filter_map(|base| self.scan_request(state, base)).collect(),
-        )))
+        let requests = std::iter::once(base).chain(unflushed).filter_map(|base| self.scan_request(state, base));
+        Err(Interrupt::Need(Need::Scan(requests.collect())))
     }
 
     pub(super) fn scan_request(&self, state: &RecoveryState, base_offset: Offset) -> Option<ScanRequest> {
@@ -171,14 +157,14 @@ impl Recovery {
         state: &RecoveryState,
         producers: &mut Producers<'_>,
         scan: &SegmentScan,
-        segment: &LoadedSegment,
+        len: u64,
     ) -> Result<Vec<AbortedTxn>, Interrupt> {
         let file = name_of(scan.base_offset, FileKind::Log);
         let events = if let Some(events) = &scan.producers {
             events
         } else {
             let mut log = state.log_part(scan.base_offset);
-            log.len = scan.valid_up_to.0.min(segment.len);
+            log.len = scan.valid_up_to.0.min(len);
             let request = ReplayRequest {
                 log,
                 from: OffsetLookup { offset: Offset(i64::MIN), position: Position(0) },
@@ -188,7 +174,7 @@ impl Recovery {
             &self.facts.replay(request)?.events
         };
         if let Some(end) = scan.producer_end {
-            producers.set_end(end);
+            producers.map_end = end;
         }
         if let Some(aborts) = scan.summarized_aborts() {
             return producers.state.apply_summary(events, aborts).map_err(|cause| refused(format!("{file}: {cause}")));
@@ -220,9 +206,9 @@ impl Recovery {
     fn empty_segment(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
         let name = name_of(base, FileKind::Log);
         if let Some(scan) = self.facts.scan(base) {
-            let (finding, bytes, records) = findings::offsets_go_back(scan, &name);
+            let finding = findings::offsets_go_back(scan, &name);
+            state.loss.add(LossReason::SegmentEmptied, finding.lost_bytes, finding.lost_records);
             state.findings.push(finding);
-            state.loss.add(LossReason::SegmentEmptied, bytes, records);
         }
         state.dir.truncate(&name, 0);
         for kind in [FileKind::Index, FileKind::TimeIndex] {
@@ -238,8 +224,7 @@ impl Recovery {
 
     /// Removes the segments after a truncated one, with their indexes and snapshots.
     fn drop_later_segments(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
-        let after = (std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded);
-        let later: Vec<(Offset, u64)> = state.segments.range(after).map(|(base, s)| (*base, s.len)).collect();
+        let later: Vec<(Offset, u64)> = state.segments_after(base).collect();
         let missing: Vec<_> = later
             .iter()
             .filter(|(base, len)| *len > 0 && self.facts.scan(*base).is_none())
@@ -250,13 +235,12 @@ impl Recovery {
             return Err(Interrupt::Needs(missing));
         }
         for (later_base, len) in later {
-            let scan = self.facts.scan(later_base);
-            let (finding, bytes, records) = findings::segment_dropped(scan, later_base, len, base);
-            state.findings.push(finding);
-            if bytes > 0 {
-                state.loss.add(LossReason::LaterSegments, bytes, records);
+            let finding = findings::segment_dropped(self.facts.scan(later_base), later_base, len, base);
+            if finding.lost_bytes > 0 {
+                state.loss.add(LossReason::LaterSegments, finding.lost_bytes, finding.lost_records);
                 state.loss.segments += 1;
             }
+            state.findings.push(finding);
             if self.is_kafka_2() {
                 state.remove_segment_files(later_base);
             } else {
@@ -268,11 +252,9 @@ impl Recovery {
 
     /// Reports the offset gap between a truncated segment and the next one, which is kept.
     fn note_kept_later(&self, state: &mut RecoveryState, base: Offset) {
-        let after = (std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded);
-        let next = state.segments.range(after).next().map(|(base, _)| *base);
-        let end = self.facts.scan(base).map(|scan| scan.next_offset);
-        if let (Some(next), Some(end)) = (next, end) {
-            state.findings.push(findings::later_segments_kept(base, end, next));
+        let next = state.segments_after(base).next();
+        if let (Some((next, _)), Some(scan)) = (next, self.facts.scan(base)) {
+            state.findings.push(findings::later_segments_kept(base, scan.next_offset, next));
             state.loss.add(LossReason::LaterSegments, 0, Some(0));
         }
     }
@@ -326,7 +308,7 @@ impl Recovery {
         // segment that is not loaded yet is only overwritten by a piece of the same name, or else stays.
         match (was_loaded, bases.contains(&base)) {
             (true, false) => state.remove_segment(base),
-            (true, true) => drop(state.dir.remove(&name_of(base, FileKind::TxnIndex))),
+            (true, true) => state.dir.remove(&name_of(base, FileKind::TxnIndex)),
             (false, false) => self.keep_whole(state, scan)?,
             (false, true) => {}
         }
@@ -377,14 +359,8 @@ impl Recovery {
         last_offset: Offset,
     ) -> Result<(), Interrupt> {
         let base = scan.base_offset;
-        let (position, target) = last_entry(index_entries(&scan.offset_index), base);
-        let request = WalkRequest {
-            log: source.clone(),
-            lookup: OffsetLookup { offset: target, position },
-            search: OffsetSearch::of(self.inputs.version),
-            until: WalkUntil::End,
-        };
-        let walked = self.facts.walk(request)?;
+        let lookup = last_entry(index_entries(&scan.offset_index), base);
+        let walked = self.walk(source.clone(), lookup, WalkUntil::End)?;
         let end = walked.next_offset.unwrap_or(base);
         let last = end.0.wrapping_sub(1).wrapping_sub(base.0);
         let cause = match &walked.fatal {
@@ -411,14 +387,6 @@ fn put_index(state: &mut RecoveryState, name: &str, index: &RebuiltIndex) -> Res
         RebuiltIndex::OnDisk { len } => state.dir.truncate(name, *len),
     }
     Ok(())
-}
-
-fn encode_aborted(aborted: &[AbortedTxn]) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    for entry in aborted {
-        entry.encode_into(&mut bytes);
-    }
-    bytes
 }
 
 /// Returns the index entries of a scan that hit an overflow. The scanner always keeps those in memory.

@@ -4,6 +4,8 @@
 //! data. The *virtual dir* is the in-memory model of the partition directory, with the changes so far.
 
 use std::collections::BTreeSet;
+use std::mem::swap;
+use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
 use super::need::{Interrupt, LookupRequest, SegmentLocation, SuppliedFacts};
@@ -14,7 +16,7 @@ use crate::plan::{LossReason, SegmentSummary, Truncation};
 use crate::terms::{Offset, Position};
 
 /// A segment that was loaded.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct LoadedSegment {
     /// The length of its `.log` in bytes, after the truncations so far.
     pub(super) len: u64,
@@ -41,12 +43,18 @@ impl RecoveryLoss {
         self.reasons.push(reason);
         self.bytes += bytes;
     }
+
+    /// Checks whether all the loss is in the batches and segments that follow a truncation point.
+    pub(super) fn is_only_after_cut(&self) -> bool {
+        self.reasons.iter().all(|reason| matches!(reason, LossReason::BatchesBehindCut | LossReason::LaterSegments))
+    }
 }
 
 /// What the machine does next.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum RecoveryPhase {
     /// Reads the epoch file, removes temporary files.
+    #[default]
     Begin,
     /// Loads the segment at this index of the sorted `.log` names.
     Load(usize),
@@ -61,7 +69,7 @@ pub(super) enum RecoveryPhase {
 }
 
 /// All that changes while the machine runs.
-#[derive(Debug)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct RecoveryState {
     pub(super) phase: RecoveryPhase,
     pub(super) dir: VirtualDir,
@@ -106,58 +114,13 @@ pub(super) struct RecoveryState {
 /// A copy of the small parts of a [`RecoveryState`]. The large parts keep their own undo logs.
 #[derive(Debug)]
 pub(super) struct RollbackPoint {
-    phase: RecoveryPhase,
-    log_files: Arc<[(Offset, String)]>,
-    epochs: Arc<LeaderEpochs>,
-    adds_epochs: bool,
-    listed_snapshots: Arc<BTreeSet<Offset>>,
-    loaded_snapshots: BTreeSet<Offset>,
-    empty_snapshots: BTreeSet<Offset>,
+    small_parts: RecoveryState,
     findings: usize,
-    loss: RecoveryLoss,
-    log_start_offset: Option<Offset>,
-    log_end_offset: Option<Offset>,
-    scan_bytes: u64,
-    truncation: Option<Truncation>,
-    first_read: Option<Offset>,
-    deleted_last: Option<Offset>,
-    invalid_swaps: BTreeSet<String>,
-    swap_range: Option<(Offset, Offset)>,
-
-    split_bases: BTreeSet<Offset>,
-    pieces: BTreeSet<Offset>,
-    compared: Option<String>,
 }
 
 impl RecoveryState {
     pub(super) fn new(dir: VirtualDir) -> Self {
-        Self {
-            phase: RecoveryPhase::Begin,
-            dir,
-            log_files: Arc::default(),
-            segments: UndoMap::default(),
-            epochs: Arc::default(),
-            adds_epochs: false,
-            listed_snapshots: Arc::default(),
-            loaded_snapshots: BTreeSet::new(),
-            empty_snapshots: BTreeSet::new(),
-            findings: Vec::new(),
-            loss: RecoveryLoss::default(),
-            summaries: UndoMap::default(),
-            log_start_offset: None,
-            log_end_offset: None,
-            scan_bytes: 0,
-            truncation: None,
-            first_read: None,
-            deleted_last: None,
-            invalid_swaps: BTreeSet::new(),
-            swap_range: None,
-            repaired: UndoMap::default(),
-            split_bases: BTreeSet::new(),
-            pieces: BTreeSet::new(),
-            stale_scans: Vec::new(),
-            compared: None,
-        }
+        Self { dir, ..Self::default() }
     }
 
     /// Returns a scratch state with the same files and segments.
@@ -170,90 +133,40 @@ impl RecoveryState {
     /// A log can have thousands of segments, and a phase changes one. Copying the whole state would cost more than
     /// scanning that segment.
     pub(super) fn mark(&mut self) -> RollbackPoint {
-        let Self {
-            phase,
-            dir,
-            log_files,
-            segments,
-            epochs,
-            adds_epochs,
-            listed_snapshots,
-            loaded_snapshots,
-            empty_snapshots,
-            findings,
-            loss,
-            summaries,
-            log_start_offset,
-            log_end_offset,
-            scan_bytes,
-            truncation,
-            first_read,
-            deleted_last,
-            invalid_swaps,
-            swap_range,
-            repaired,
-            split_bases,
-            pieces,
-            stale_scans,
-            compared,
-        } = self;
-        stale_scans.clear();
-        dir.mark();
-        segments.mark();
-        summaries.mark();
-        repaired.mark();
-        RollbackPoint {
-            phase: *phase,
-            log_files: Arc::clone(log_files),
-            epochs: Arc::clone(epochs),
-            adds_epochs: *adds_epochs,
-            listed_snapshots: Arc::clone(listed_snapshots),
-            loaded_snapshots: loaded_snapshots.clone(),
-            empty_snapshots: empty_snapshots.clone(),
-            findings: findings.len(),
-            loss: loss.clone(),
-            log_start_offset: *log_start_offset,
-            log_end_offset: *log_end_offset,
-            scan_bytes: *scan_bytes,
-            truncation: truncation.clone(),
-            first_read: *first_read,
-            deleted_last: *deleted_last,
-            invalid_swaps: invalid_swaps.clone(),
-            swap_range: *swap_range,
-
-            split_bases: split_bases.clone(),
-            pieces: pieces.clone(),
-            compared: compared.clone(),
-        }
+        self.stale_scans.clear();
+        self.dir.mark();
+        self.segments.mark();
+        self.summaries.mark();
+        self.repaired.mark();
+        let mut large_parts = Self::default();
+        self.swap_large_parts(&mut large_parts);
+        let small_parts = self.clone();
+        self.swap_large_parts(&mut large_parts);
+        RollbackPoint { small_parts, findings: self.findings.len() }
     }
 
     /// Reverts all changes since `mark`, which must be the latest one. Findings are append-only.
-    pub(super) fn roll_back(&mut self, mark: RollbackPoint) {
+    pub(super) fn roll_back(&mut self, mut mark: RollbackPoint) {
         self.dir.roll_back();
         self.segments.roll_back();
         self.summaries.roll_back();
-        self.findings.truncate(mark.findings);
-        self.phase = mark.phase;
-        self.log_files = mark.log_files;
-        self.epochs = mark.epochs;
-        self.adds_epochs = mark.adds_epochs;
-        self.listed_snapshots = mark.listed_snapshots;
-        self.loaded_snapshots = mark.loaded_snapshots;
-        self.empty_snapshots = mark.empty_snapshots;
-        self.loss = mark.loss;
-        self.log_start_offset = mark.log_start_offset;
-        self.log_end_offset = mark.log_end_offset;
-        self.scan_bytes = mark.scan_bytes;
-        self.truncation = mark.truncation;
-        self.first_read = mark.first_read;
-        self.deleted_last = mark.deleted_last;
-        self.invalid_swaps = mark.invalid_swaps;
-        self.swap_range = mark.swap_range;
         self.repaired.roll_back();
-        self.split_bases = mark.split_bases;
-        self.pieces = mark.pieces;
-        self.stale_scans.clear();
-        self.compared = mark.compared;
+        self.findings.truncate(mark.findings);
+        self.swap_large_parts(&mut mark.small_parts);
+        *self = mark.small_parts;
+    }
+
+    fn swap_large_parts(&mut self, other: &mut Self) {
+        swap(&mut self.dir, &mut other.dir);
+        swap(&mut self.segments, &mut other.segments);
+        swap(&mut self.summaries, &mut other.summaries);
+        swap(&mut self.repaired, &mut other.repaired);
+        swap(&mut self.findings, &mut other.findings);
+    }
+
+    /// Returns the base offset and the length of each segment after `base`.
+    pub(super) fn segments_after(&self, base: Offset) -> impl Iterator<Item = (Offset, u64)> {
+        self.segments.range((Excluded(base), Unbounded)).map(|(base, segment)| (*base, segment.len))
     }
 
     /// Returns the base offsets from the segment that contains `offset` onward, or all of them if no segment does.
@@ -261,19 +174,11 @@ impl RecoveryState {
         let floor = self.segments.range(..=offset).next_back().map_or(Offset(i64::MIN), |(base, _)| *base);
         self.segments.range(floor..).map(|(base, _)| *base)
     }
-}
 
-impl RecoveryState {
     /// Lists the `.log` files, in the order in which they are loaded.
     pub(super) fn list_logs(&mut self) {
-        self.log_files = self
-            .dir
-            .names()
-            .filter_map(|name| match PartitionFile::parse(name) {
-                PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, name.to_owned())),
-                _ => None,
-            })
-            .collect();
+        let log_file = |name: &str| Some((PartitionFile::parse(name).offset_if(FileKind::Log)?, name.to_owned()));
+        self.log_files = self.dir.names().filter_map(log_file).collect();
     }
 
     /// Removes a segment's `.log` and its indexes.
@@ -338,19 +243,13 @@ impl RecoveryState {
 
     /// Records the result of a scan in the segment's summary.
     pub(super) fn note_scan(&mut self, scan: &SegmentScan) {
-        let Some(mut summary) = self.summaries.get(&scan.base_offset).cloned() else {
+        let Some(&SegmentSummary { bytes, scanned, .. }) = self.summaries.get(&scan.base_offset) else {
             return;
         };
-        if !summary.scanned {
+        if !scanned {
             self.scan_bytes += scan.file_len;
         }
-        summary.scanned = true;
-        summary.shortcut = scan.shortcut;
-        summary.next_offset = Some(scan.next_offset);
-        summary.valid_bytes = Some(scan.valid_up_to.0);
-        summary.batches = scan.batches;
-        summary.records = scan.records;
-        summary.largest_timestamp = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
+        let summary = SegmentSummary { bytes, scanned: true, shortcut: scan.shortcut, ..SegmentSummary::of_scan(scan) };
         self.summaries.insert(scan.base_offset, summary);
     }
 }

@@ -63,12 +63,8 @@ pub(super) fn steps(listing: &[DirEntry], state: &RecoveryState, on_loss: OnLoss
             Some(VirtualFile::OnDisk { len: to, .. }) if to == len => continue,
             Some(VirtualFile::OnDisk { len: to, .. }) => StepAction::SetLen { from: *len, to: *to },
             Some(VirtualFile::Zeros(new)) => StepAction::Allocate { len: *new, replaces: Some(*len) },
-            Some(VirtualFile::New(content)) if content.len == 0 => {
-                if *len == 0 {
-                    continue;
-                }
-                StepAction::SetLen { from: *len, to: 0 }
-            }
+            Some(VirtualFile::New(content)) if content.len == 0 && *len == 0 => continue,
+            Some(VirtualFile::New(content)) if content.len == 0 => StepAction::SetLen { from: *len, to: 0 },
             Some(VirtualFile::New(content)) => StepAction::Write { content: content.clone(), replaces: Some(*len) },
         };
         steps.push(step(name, action));
@@ -129,20 +125,17 @@ fn follow_renames(steps: &mut [Step]) {
 /// Before that step, Kafka would load the whole log. After it, Kafka would truncate there and delete the later segments
 /// itself.
 fn tear_first(steps: &mut Vec<Step>, base: Offset) {
-    let is_log = |step: &Step| match PartitionFile::parse(&step.file) {
-        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
-        _ => None,
-    };
+    let log_base = |step: &Step| PartitionFile::parse(&step.file).offset_if(FileKind::Log);
     let mut drops = false;
     for step in steps.iter_mut() {
-        let Some(offset) = is_log(step) else { continue };
+        let Some(offset) = log_base(step) else { continue };
         drops |= offset > base && matches!(step.action, StepAction::Remove { .. });
         "after the truncation offset".clone_into(&mut step.reason);
     }
     if !drops {
         return;
     }
-    let cut = steps.iter_mut().find(|step| is_log(step) == Some(base));
+    let cut = steps.iter_mut().find(|step| log_base(step) == Some(base));
     let Some(cut) = cut else { return };
     let mut tear = cut.clone();
     if let (StepAction::SetLen { from, .. }, StepAction::SetLen { to, .. }) = (&mut cut.action, &mut tear.action) {
@@ -157,13 +150,9 @@ fn tear_first(steps: &mut Vec<Step>, base: Offset) {
 }
 
 fn step(name: &str, action: StepAction) -> Step {
-    let kind = match PartitionFile::parse(name) {
-        PartitionFile::Segment { kind, .. } => Some(kind),
-        _ => None,
-    };
     let is_new = action.is_new_file();
     let removes = matches!(action, StepAction::Remove { .. });
-    let (quarantine, reason) = match kind {
+    let (quarantine, reason) = match PartitionFile::parse(name).kind() {
         Some(FileKind::Log) if matches!(action, StepAction::CopyPart { .. }) => {
             (Quarantine::Keep, "Kafka would split this segment")
         }
@@ -183,7 +172,7 @@ fn step(name: &str, action: StepAction) -> Step {
         None => (Quarantine::Keep, "leader epochs"),
     };
     let quarantine = if is_new { Quarantine::Regenerable } else { quarantine };
-    Step { file: name.to_owned(), action, quarantine, after_sync: false, reason: reason.to_owned() }
+    Step::new(name, action, quarantine, reason)
 }
 
 /// The stage in which a step runs. The variants are in execution order.
@@ -291,7 +280,7 @@ impl<'a> StepOrder<'a> {
             .collect();
         let key = |step: &Step| self.key(step, &renamed_to);
         let key_or_later = |step: &Step| match self.prerequisite(step, &steps, &renamed_to).map(key) {
-            Some((turn, class, offset, rank)) => key(step).max((turn, class + 1, offset, rank)),
+            Some((stage, class, offset, rank)) => key(step).max((stage, class + 1, offset, rank)),
             None => key(step),
         };
         let keys: Vec<Key> = steps.iter().map(key_or_later).collect();
@@ -338,7 +327,7 @@ impl<'a> StepOrder<'a> {
     fn needs_sync(&self, earlier: Key, later: Key) -> bool {
         let unread = |key: Key| self.first_read.is_none_or(|first| key.2 <= first.0);
         match earlier.0 {
-            turn if turn != later.0 => true,
+            stage if stage != later.0 => true,
             // Kafka removes all snapshots after the first segment that it scans.
             Stage::OldSnapshots | Stage::NewerSnapshots => unread(earlier) || unread(later),
             Stage::Pieces if later.1 == PIECE_RANK => true,
@@ -362,7 +351,7 @@ impl<'a> StepOrder<'a> {
         let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&step.file) else {
             return self.key_of_other(step);
         };
-        let turn = match kind {
+        let stage = match kind {
             FileKind::Log => self.stage_of_log(step, offset),
             FileKind::Snapshot => self.stage_of_snapshot(step, offset),
             FileKind::TxnIndex => self.stage_of_txn_index(step, offset),
@@ -370,7 +359,7 @@ impl<'a> StepOrder<'a> {
         };
         // The ranks are even, which leaves a class after each kind for its swaps.
         let rank = match kind {
-            FileKind::Log if turn == Stage::Pieces => PIECE_RANK,
+            FileKind::Log if stage == Stage::Pieces => PIECE_RANK,
             FileKind::Log => 0,
             FileKind::TimeIndex => 2,
             FileKind::TxnIndex => 4,
@@ -378,19 +367,19 @@ impl<'a> StepOrder<'a> {
             FileKind::Snapshot => 8,
         };
         let falling = offset.0.wrapping_neg();
-        match turn {
-            Stage::Segments => (turn, self.class_of_removed(offset, kind), falling, rank),
-            Stage::Cuts | Stage::LateCuts if self.cuts_from_last => (turn, rank, falling, 0),
+        match stage {
+            Stage::Segments => (stage, self.class_of_removed(offset, kind), falling, rank),
+            Stage::Cuts | Stage::LateCuts if self.cuts_from_last => (stage, rank, falling, 0),
             // After the swaps: when Kafka completes a swap, it removes the pieces in its range and recreates them from
             // the whole segment.
-            Stage::Renames => (turn, 2, offset.0, 0),
-            Stage::NewIndexes if self.state.repaired.contains_key(&offset) => (turn, 2, offset.0, rank),
+            Stage::Renames => (stage, 2, offset.0, 0),
+            Stage::NewIndexes if self.state.repaired.contains_key(&offset) => (stage, 2, offset.0, rank),
             // Last piece first, so that the end of the log exists before a piece hides the whole segment from Kafka.
-            Stage::Pieces if kind == FileKind::Log => (turn, rank, falling, 0),
+            Stage::Pieces if kind == FileKind::Log => (stage, rank, falling, 0),
             // Newest first: if Kafka finds only an older snapshot, it rebuilds the producer state from there.
-            Stage::OlderSnapshots if self.state.empty_snapshots.contains(&offset) => (turn, 0, falling, 0),
+            Stage::OlderSnapshots if self.state.empty_snapshots.contains(&offset) => (stage, 0, falling, 0),
             // Group by kind: files of one kind may become durable in any order, so they share one sync.
-            _ => (turn, rank, offset.0, 0),
+            _ => (stage, rank, offset.0, 0),
         }
     }
 
@@ -522,10 +511,7 @@ impl<'a> StepOrder<'a> {
 
     /// Returns whether `name` is the `wanted` file of a split segment that a later piece hides from Kafka.
     fn is_of_hidden(&self, name: &str, wanted: FileKind) -> bool {
-        matches!(
-            PartitionFile::parse(name),
-            PartitionFile::Segment { offset, kind } if kind == wanted && self.hidden.contains(&offset)
-        )
+        PartitionFile::parse(name).offset_if(wanted).is_some_and(|offset| self.hidden.contains(&offset))
     }
 
     /// Returns whether the recovery point alone makes Kafka scan the segment at `base`, after any prefix of the steps.

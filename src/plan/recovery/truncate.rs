@@ -16,7 +16,7 @@ use crate::log::{
     CutFound, Finding, FindingCode, OffsetIndexSearch, OffsetSearch, Severity, TimeIndexSearch, txn_index_cut,
 };
 use crate::plan::replicas::UNKNOWN_ISR;
-use crate::plan::{LossReason, StepContent, Truncation, TruncationTarget};
+use crate::plan::{StepContent, Truncation, TruncationTarget};
 use crate::terms::{Offset, Position, Timestamp};
 
 /// The log start offset and log end offset after recovery.
@@ -49,18 +49,14 @@ impl Recovery {
             )));
         }
         if target >= ends.log_end {
-            state.findings.push(Finding::new(
-                FindingCode::NoEffect,
-                Severity::Routine,
-                format!(
-                    "Nothing to truncate: the log end offset {} is not after {}.",
-                    ends.log_end,
-                    named(asked, target)
-                ),
-            ));
+            let named = named(asked, target);
+            let text = format!("Nothing to truncate: the log end offset {} is not after {named}.", ends.log_end);
+            state.findings.push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
             return Ok(());
         }
-        check_loss(state)?;
+        if !state.loss.is_only_after_cut() {
+            return Err(refused("Kafka would delete valid records elsewhere in this partition; recover it first"));
+        }
         state.findings.extend(self.inputs.replicas.as_ref().map(|replicas| replicas.finding(self.inputs.now)));
         let (mut truncation, left_end) = self.cut_segments(state, asked, target, ends)?;
         if left_end < ends.log_start {
@@ -110,16 +106,13 @@ impl Recovery {
         target: TruncationTarget,
         ends: Ends,
     ) -> Result<Offset, Interrupt> {
-        let high_watermark = || {
-            self.inputs
-                .high_watermark
-                .ok_or_else(|| refused("replication-offset-checkpoint has no high watermark for this partition"))
-        };
+        let missing = || refused("replication-offset-checkpoint has no high watermark for this partition");
+        let high_watermark = self.inputs.high_watermark.ok_or_else(missing);
         match target {
             TruncationTarget::Offset(offset) => Ok(offset),
-            TruncationTarget::HighWatermark => high_watermark(),
+            TruncationTarget::HighWatermark => high_watermark,
             TruncationTarget::LastStable => {
-                let high_watermark = high_watermark()?;
+                let high_watermark = high_watermark?;
                 // A transaction whose marker is at or after the high watermark counts as open. The exception is a
                 // marker before the loaded snapshot, because snapshots record only open transactions.
                 let end = high_watermark.max(producers.loaded_from).min(ends.log_end);
@@ -130,10 +123,8 @@ impl Recovery {
                 Ok(open.map_or(high_watermark, |first| first.max(ends.log_start).min(high_watermark)))
             }
             TruncationTarget::Epoch(epoch) => state.epochs.end_offset(epoch, ends.log_end).ok_or_else(|| {
-                let latest = state
-                    .epochs
-                    .latest()
-                    .map_or_else(|| "it has no epochs".to_owned(), |latest| format!("its latest is {latest}"));
+                let latest = state.epochs.latest();
+                let latest = latest.map_or("it has no epochs".to_owned(), |latest| format!("its latest is {latest}"));
                 refused(format!("the partition has no leader epoch {epoch}: {latest}"))
             }),
         }
@@ -147,8 +138,7 @@ impl Recovery {
         target: Offset,
         ends: Ends,
     ) -> Result<(Truncation, Offset), Interrupt> {
-        let holder = state.segments.range(..=target).next_back();
-        let Some((base, segment)) = holder.map(|(base, segment)| (*base, segment.clone())) else {
+        let Some((&base, &segment)) = state.segments.range(..=target).next_back() else {
             return Err(refused(format!("no segment contains offset {target}")));
         };
         let last_base = state.segments.keys().next_back().copied().unwrap_or(base);
@@ -179,11 +169,7 @@ impl Recovery {
         state.dir.truncate(&name, cut_at);
         let cut = LoadedSegment { len: cut_at, next_offset: None };
         state.segments.insert(base, cut);
-        let later: Vec<(Offset, u64)> = state
-            .segments
-            .range((std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded))
-            .map(|(base, segment)| (*base, segment.len))
-            .collect();
+        let later: Vec<(Offset, u64)> = state.segments_after(base).collect();
         for (later, len) in later {
             truncation.lost_bytes += len;
             truncation.lost_segments += 1;
@@ -197,25 +183,14 @@ impl Recovery {
         let startup_end = left_end.max(ends.log_start);
         state.log_end_offset = Some(startup_end);
         if let Some(first) = found.first_cut.filter(|first| *first < target) {
-            state.findings.push(
-                Finding::new(
-                    FindingCode::WholeBatchCut,
-                    Severity::Warning,
-                    format!(
-                        "Offset {target} is inside the batch that starts at offset {first}, so \
-                         the whole batch is deleted. After startup the log end offset is \
-                         {startup_end}{}.",
-                        if left_end < startup_end {
-                            ", the same as the log start offset, so the log is empty"
-                        } else {
-                            ""
-                        }
-                    ),
-                )
-                .file(name)
-                .at(Position(cut_at))
-                .offset(first),
+            let empty =
+                if left_end < startup_end { ", the same as the log start offset, so the log is empty" } else { "" };
+            let text = format!(
+                "Offset {target} is inside the batch that starts at offset {first}, so the whole batch is deleted. \
+                 After startup the log end offset is {startup_end}{empty}."
             );
+            let finding = Finding::new(FindingCode::WholeBatchCut, Severity::Warning, text);
+            state.findings.push(finding.file(name).at(Position(cut_at)).offset(first));
         }
         Ok((truncation, left_end))
     }
@@ -260,18 +235,10 @@ impl Recovery {
         let last_time = times.last();
         let timestamps_from = offsets.lookup(last_time.map_or(base, |(_, offset)| offset));
         let found = if len == 0 {
-            let walk =
-                crate::log::CutSearch::new(0, target, (from, timestamps_from), OffsetSearch::of(self.inputs.version));
-            walk.finish()
+            CutFound::default()
         } else {
-            let request = CutRequest {
-                log: state.log_part(base),
-                from,
-                timestamps_from,
-                target,
-                search: OffsetSearch::of(self.inputs.version),
-            };
-            self.facts.cut(request)?.clone()
+            let search = OffsetSearch::of(self.inputs.version);
+            self.facts.cut(CutRequest { log: state.log_part(base), from, timestamps_from, target, search })?.clone()
         };
         // Kafka searches for a larger timestamp only if it already knows one, from the index or from a scan of the
         // segment.
@@ -304,15 +271,6 @@ impl Truncation {
     }
 }
 
-/// Rejects the truncation if recovery would also delete valid records that are not after the target.
-fn check_loss(state: &RecoveryState) -> Result<(), Interrupt> {
-    let beyond = |reason: &LossReason| matches!(reason, LossReason::BatchesBehindCut | LossReason::LaterSegments);
-    if state.loss.reasons.iter().all(beyond) {
-        return Ok(());
-    }
-    Err(refused("Kafka would delete valid records elsewhere in this partition; recover it first"))
-}
-
 /// Describes what Kafka would do with a target below the log start offset.
 fn below_log_start(asked: TruncationTarget, target: Offset, state: &RecoveryState, ends: Ends) -> String {
     let first_base = state.segments.keys().next().copied();
@@ -342,16 +300,13 @@ fn truncated(truncation: &Truncation, state: &RecoveryState) -> Finding {
     } else {
         ""
     };
-    Finding::new(
-        FindingCode::Truncated,
-        Severity::Loss,
-        format!(
-            "Truncating to {} removes {}: the log end offset goes from {} to {end}.{mark}",
-            named(truncation.asked, truncation.offset),
-            counted(offsets, "offset"),
-            truncation.end_before
-        ),
-    )
-    .offset(end)
-    .loses(truncation.lost_bytes, truncation.lost_records)
+    let text = format!(
+        "Truncating to {} removes {}: the log end offset goes from {} to {end}.{mark}",
+        named(truncation.asked, truncation.offset),
+        counted(offsets, "offset"),
+        truncation.end_before
+    );
+    Finding::new(FindingCode::Truncated, Severity::Loss, text)
+        .offset(end)
+        .loses(truncation.lost_bytes, truncation.lost_records)
 }

@@ -57,15 +57,11 @@ pub(crate) fn findings(salvage: &Salvage, effects: &ClientEffects<'_>) -> Vec<Fi
         return findings;
     }
     findings.extend(loss_effects(&lost, effects).into_iter().map(effect));
-    findings.push(match effects.others {
-        Some([]) => Finding::new(
-            FindingCode::LastInSyncCopy,
-            Severity::Warning,
-            "This is the only replica. A new follower copies the gap.",
-        ),
-        _ => {
-            effect("You stated that no replica has the lost records. Kafka does not fetch them if one does.".to_owned())
-        }
+    findings.push(if effects.others == Some(&[]) {
+        let text = "This is the only replica. A new follower copies the gap.";
+        Finding::new(FindingCode::LastInSyncCopy, Severity::Warning, text)
+    } else {
+        effect("You stated that no replica has the lost records. Kafka does not fetch them if one does.".to_owned())
     });
     findings
 }
@@ -196,9 +192,7 @@ pub(crate) fn runs_text(runs: &[[Offset; 2]]) -> String {
 pub(super) fn brokers_text(brokers: &[i32]) -> String {
     let ids: Vec<_> = brokers.iter().map(ToString::to_string).collect();
     match ids.split_last() {
-        Some((last, first)) if !first.is_empty() => {
-            format!("Brokers {} and {last}", first.join(", "))
-        }
+        Some((last, first)) if !first.is_empty() => format!("Brokers {} and {last}", first.join(", ")),
         _ => format!("Broker {}", ids.concat()),
     }
 }

@@ -16,10 +16,6 @@ const LARGE_BATCH: u64 = 1 << 20;
 const USE_DONOR: &str = "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
 const USE_BACKUP: &str = "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
 
-fn keep_ambiguous() -> String {
-    format!("To keep these batches as they are, run {} with --keep-ambiguous.", CommandLine::salvage())
-}
-
 fn drop_ambiguous() -> String {
     format!(
         "To give these batches up, save them with {}, and run \
@@ -137,7 +133,7 @@ pub(crate) fn check_ambiguous(
         let keep = if would_keep {
             "These batches cannot stay, because their offsets overlap others.".to_owned()
         } else {
-            keep_ambiguous()
+            format!("To keep these batches as they are, run {} with --keep-ambiguous.", CommandLine::salvage())
         };
         let or = format!("{keep} {}", drop_ambiguous());
         return Some(SalvageRefusal::without_donor(cause, &or).about(range));
@@ -166,21 +162,21 @@ fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: 
     Some(SalvageRefusal::without_donor(cause, &drop_ambiguous()).about(range))
 }
 
-/// Refuses to drop batches for which there is no room, because their neighbor may be the wrong one.
+/// Refuses to drop batches for which there are too few offsets, because their neighbor may be the wrong one.
 fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<SalvageRefusal> {
     if range.starts_foreign() {
         return None;
     }
-    let room = range.resume_offset?.0.saturating_sub(range.first_offset.0);
+    let free_offsets = range.resume_offset?.0.saturating_sub(range.first_offset.0);
     let mut position = range.position;
     let mut offsets = 0_i64;
-    while offsets <= room
+    while offsets <= free_offsets
         && let Some(header) = valid_at(source, position, range.end())
     {
         position += header.size();
         offsets += i64::from(header.last_offset_delta) + 1;
     }
-    (offsets > room || range.defect == Defect::Overlap).then(|| {
+    (offsets > free_offsets || range.defect == Defect::Overlap).then(|| {
         let cause = format!(
             "the offsets of intact batches overlap near byte {} of {file}, and no file shows which ones are right",
             range.position

@@ -23,29 +23,18 @@ pub(crate) struct SideFile {
 /// Returns the steps in three synced stages: empty the offset indexes and write the transaction indexes, rewrite the
 /// segments, and write the other files. `len_of` returns the length of a file that exists.
 pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&str) -> Option<u64>) -> Vec<Step> {
-    let step = |file: &str, action, quarantine, reason: &str| Step {
-        file: file.to_owned(),
-        action,
-        quarantine,
-        after_sync: false,
-        reason: reason.to_owned(),
-    };
     let mut before = Vec::new();
     let mut after = Vec::new();
     for SideFile { name, content } in files {
         let write = |replaces, reason| {
             let content = content.clone();
-            step(name, StepAction::Write { content, replaces }, Quarantine::Regenerable, reason)
+            Step::new(name, StepAction::Write { content, replaces }, Quarantine::Regenerable, reason)
         };
-        let kind = match PartitionFile::parse(name) {
-            PartitionFile::Segment { kind, .. } => Some(kind),
-            _ => None,
-        };
-        match (kind, len_of(name)) {
+        match (PartitionFile::parse(name).kind(), len_of(name)) {
             (Some(FileKind::Index), Some(from)) => {
                 let empty = StepAction::SetLen { from, to: 0 };
                 let reason = "its entries may not fit the repaired segment";
-                before.extend((from > 0).then(|| step(name, empty, Quarantine::Regenerable, reason)));
+                before.extend((from > 0).then(|| Step::new(name, empty, Quarantine::Regenerable, reason)));
                 after.extend((content.len > 0).then(|| write(Some(0), "rebuilt for the repaired segment")));
             }
             (Some(FileKind::TxnIndex), len) => {
@@ -62,7 +51,7 @@ pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&s
             len: rewrite.parts.iter().map(RewritePart::size).sum(),
             replaces: len_of(&rewrite.file),
         };
-        step(&rewrite.file, action, Quarantine::Keep, "repair its damaged ranges")
+        Step::new(&rewrite.file, action, Quarantine::Keep, "repair its damaged ranges")
     });
     let mut steps = Vec::new();
     for stage in [before, segments.collect(), after] {

@@ -36,8 +36,9 @@ impl MemoryDir {
         loop {
             match recovery.next() {
                 Need::Done => return recovery.finish_plan(),
-                Need::Read { file } => {
-                    recovery.supply_file(&file, self.files.get(&file).cloned().flatten());
+                Need::Read(file) => {
+                    let bytes = self.files.get(&file).cloned().flatten();
+                    recovery.supply_file(file, bytes);
                 }
                 Need::Scan(requests) => {
                     let request = &requests[0];
@@ -50,29 +51,30 @@ impl MemoryDir {
                     let search = request.search;
                     let mut replay = ProducerReplay::new(request.from, request.to, log.len, search);
                     feed(&mut replay, self.part(log));
-                    recovery.supply_replay(&request, replay.finish());
+                    recovery.supply_replay(request, replay.finish());
                 }
                 Need::Walk(request) => {
                     let mut walk = NextOffsetWalk::new(request.lookup, request.log.len, request.search, request.until);
                     feed(&mut walk, self.part(&request.log));
-                    recovery.supply_walk(&request, walk.finish());
+                    recovery.supply_walk(request, walk.finish());
                 }
                 Need::Cut(request) => {
                     let from = (request.from, request.timestamps_from);
                     let mut search = CutSearch::new(request.log.len, request.target, from, request.search);
                     feed(&mut search, self.part(&request.log));
-                    recovery.supply_cut(&request, search.finish());
+                    recovery.supply_cut(request, search.finish());
                 }
                 Need::Lookup(request) => {
                     let bytes = self.files[&request.file].as_deref().unwrap();
                     let bytes = &bytes[..usize::try_from(request.len).unwrap()];
                     let index = OffsetIndexSearch::new(bytes, request.base_offset);
-                    recovery.supply_lookup(&request, index.lookup(request.offset));
+                    let position = index.lookup(request.offset);
+                    recovery.supply_lookup(request, position);
                 }
                 Need::Split(request) => {
                     let mut walk = SplitWalk::new(request.log.len, request.limits, request.indexing);
                     feed(&mut walk, self.part(&request.log));
-                    recovery.supply_split(&request, walk.finish());
+                    recovery.supply_split(request, walk.finish());
                 }
             }
         }

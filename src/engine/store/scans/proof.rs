@@ -72,7 +72,7 @@ pub(super) struct ScannedPrefix {
 }
 
 /// A segment that a saved scan may describe.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct SegmentPlace {
     pub(super) path: PathBuf,
     pub(super) base_offset: Offset,

@@ -75,11 +75,8 @@ pub(crate) struct SavedScans {
 impl SavedScans {
     /// Opens or creates the folder. Fails with `WouldBlock` if another process is writing to it.
     pub(crate) fn create(state_dir: &Path, log_dirs: &[PathBuf]) -> io::Result<Self> {
-        let group = log_dirs
-            .iter()
-            .map(|dir| writing_group(dir))
-            .reduce(|all, group| if all == group { all } else { None })
-            .flatten();
+        let groups = log_dirs.iter().map(|dir| writing_group(dir));
+        let group = groups.reduce(|all, group| if all == group { all } else { None }).flatten();
         let mut scans = Self {
             state_dir: state_dir.to_owned(),
             folder: locked_folder(state_dir, group)?,
@@ -121,7 +118,6 @@ impl SavedScans {
         high_watermark: Offset,
         limits: SegmentLimits,
         rate_limit: &ReadRateLimiter,
-        stop: &dyn Fn() -> bool,
     ) -> Result<u64, DiskError> {
         let names = match PartitionNames::read(dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
@@ -131,7 +127,7 @@ impl SavedScans {
         let mount = self.mount(log_dir);
         let device = |path: &Path| FileVersion::of(path).map(|version| version.device);
         let is_savable = mount.is_some() && device(dir) == device(log_dir);
-        let read_limits = ReadLimits::new(rate_limit, stop);
+        let read_limits = ReadLimits { rate_limit, charged: Cell::new(disk_read_bytes()) };
         let flushed = names.segments.partition_point(|base| *base <= recovery_point).saturating_sub(1);
         let mut scanned = 0;
         for &base_offset in names.segments.iter().skip(flushed) {
@@ -277,7 +273,7 @@ fn is_in(segment: &FollowedSegment, log_dir: &Path) -> bool {
 }
 
 /// One unflushed segment that `prescan` follows, and its record.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct FollowedSegment {
     name: String,
     place: SegmentPlace,
@@ -309,23 +305,7 @@ struct FollowedSegment {
 
 impl FollowedSegment {
     fn new(name: String, place: SegmentPlace) -> Self {
-        Self {
-            name,
-            place,
-            conditions: String::new(),
-            prefix: None,
-            loaded_bytes: 0,
-            pending: Vec::new(),
-            end: RecordEnd::default(),
-            written: None,
-            merged_len: 0,
-            finished: None,
-            seen: None,
-            is_stuck: false,
-            invalid_reads: 0,
-            needed_space: 0,
-            data_len: 0,
-        }
+        Self { name, place, ..Self::default() }
     }
 
     fn position(&self) -> u64 {
@@ -449,7 +429,7 @@ impl FollowedSegment {
             self.data_len = self.position();
         }
         // A write into preallocated space can keep the version that a read has just seen.
-        let is_settled = self.seen.replace(version) == Some(version) && !(limits.stop)();
+        let is_settled = self.seen.replace(version) == Some(version) && !limits.rate_limit.is_stopped();
         self.finished = (is_settled || self.position() == version.len).then_some(version);
         Ok(self.position() - from)
     }
@@ -536,20 +516,15 @@ impl FollowedSegment {
 
 /// The limits on a read while the broker is running.
 struct ReadLimits<'a> {
-    pace: &'a ReadRateLimiter,
+    rate_limit: &'a ReadRateLimiter,
     charged: Cell<u64>,
-    stop: &'a dyn Fn() -> bool,
 }
 
-impl<'a> ReadLimits<'a> {
-    fn new(pace: &'a ReadRateLimiter, stop: &'a dyn Fn() -> bool) -> Self {
-        Self { pace, charged: Cell::new(disk_read_bytes()), stop }
-    }
-
+impl ReadLimits<'_> {
     /// Waits until the rate allows the reads that have missed the page cache.
     fn wait(&self) {
         let total = disk_read_bytes();
-        self.pace.acquire(total.saturating_sub(self.charged.replace(total)));
+        self.rate_limit.acquire(total.saturating_sub(self.charged.replace(total)));
     }
 }
 
@@ -632,7 +607,7 @@ fn read_growth(
     let mut bytes = SegmentBytes::new(segment.opened.file, &place.path, len, &mut buffer, options);
     let mut anchors = BatchAnchors { older: None, newer: prefix.and_then(BatchAnchor::ending) };
     let mut needed = 0;
-    while !(limits.stop)() {
+    while !limits.rate_limit.is_stopped() {
         let at = scanner.position().0;
         let before = anchors.newer;
         let window = bytes.window(at, needed)?;
@@ -690,12 +665,12 @@ fn finds_later_batch(scanner: &mut SegmentScanner, bytes: &mut SegmentBytes<'_>)
         return Ok(false);
     };
     let mut needed = tail.first_need();
-    while tail.position().0 < end && tail.report().good_batches == 0 && !bytes.shrank() {
+    while tail.position().0 < end && tail.report.good_batches == 0 && !bytes.shrank() {
         let window = bytes.window(tail.position().0, needed)?;
         let Feed::More { needed: more } = tail.feed(window) else {
             break;
         };
         needed = more;
     }
-    Ok(tail.report().good_batches > 0)
+    Ok(tail.report.good_batches > 0)
 }
