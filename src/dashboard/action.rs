@@ -13,7 +13,7 @@ use crate::dashboard::panes::volumes::state::items::VolumeColumn;
 use crate::dashboard::query::ReportCommand;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::LogId;
-use crate::plan::cleanup::CleanupRequest;
+use crate::plan::cleanup::{CleanupGoal, CleanupRequest};
 use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget};
 use crate::present::mirror::FailoverRequest;
 use crate::present::offline::request::Request;
@@ -91,11 +91,8 @@ pub enum Action {
     ShowPane(PaneId),
     /// Moves by this many panes. On the overview it moves the focus.
     BesidePane(isize),
-    /// Moves the cursor by rows.
     MoveBy(isize),
-    /// Moves the cursor to the first row.
     First,
-    /// Moves the cursor to the last row.
     Last,
     /// Opens the selected row, or accepts the open dialog.
     Enter,
@@ -103,24 +100,20 @@ pub enum Action {
     Back,
     /// Shows the partition with this dir name.
     JumpTo(String),
-    /// Marks or unmarks the selected row.
     ToggleMark,
     /// Sorts by the column so many places to the right.
     SortBeside(isize),
     SortBy {
         column: LogColumn,
-        /// The direction of the order.
         direction: Direction,
     },
     SortReplicas {
         column: ReplicaColumn,
-        /// The direction of the order.
         direction: Direction,
     },
     /// Sorts the volumes, or what fills one, by a column.
     SortVolumes {
         column: VolumeColumn,
-        /// The direction of the order.
         direction: Direction,
     },
     /// Opens the form that frees space, with the given values filled in.
@@ -130,7 +123,6 @@ pub enum Action {
         /// A log dir on the volume; the selected one by default.
         dir: Option<PathBuf>,
     },
-    /// Sorts the page of the mirror pane.
     SortMirror(MirrorSort),
     /// Shows other replicas: the cluster's, this host's as a follower, as a leader.
     NextScope,
@@ -158,7 +150,6 @@ pub enum Action {
     Refresh,
     /// Shows where the consumer groups of a flow resume after a failover.
     Failover,
-    /// Freezes or unfreezes the screen.
     Freeze,
     SaveScreen,
     /// Starts a recording in this file or in the state dir, or ends the running one.
@@ -179,7 +170,6 @@ pub enum Action {
     OpenForm(FormKind),
     /// Opens the record viewer on the selected row.
     ShowRecords,
-    /// Shows the whole verdict.
     ShowVerdict,
     /// Opens the dialog that starts or stops the broker.
     Service(ServiceAction),
@@ -201,7 +191,6 @@ pub enum FormKind {
     /// Tries and changes retention limits.
     Retention,
     FreeSpace,
-    /// Undoes an applied plan.
     Undo,
     /// Accepts the losses that have already happened.
     AcceptLoss,
@@ -216,7 +205,6 @@ pub enum FormKind {
 /// The partitions that an action works on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OperationTarget {
-    /// All log dirs.
     All,
     /// One log dir, by its index.
     Dir(usize),
@@ -256,7 +244,6 @@ pub enum Operation {
     Truncate(LogId, TruncationTarget),
     /// Opens the form that frees disk space.
     AskFree,
-    /// Opens the plan of a cleanup.
     CleanUp(Box<CleanupRequest>),
     /// Opens the plan that evens out the log dirs, offline or through the running broker.
     Balance,
@@ -296,6 +283,10 @@ impl Operation {
     pub(crate) fn plan(request: Request) -> Self {
         Self::Plan(Box::new(request))
     }
+
+    pub(crate) fn clean_up(goal: CleanupGoal) -> Self {
+        Self::CleanUp(Box::new(CleanupRequest::new(goal)))
+    }
 }
 
 /// A row of the menu.
@@ -304,7 +295,6 @@ pub(crate) struct MenuItem {
     /// The key that selects this row.
     pub letter: char,
     pub act: Operation,
-    /// The description that the row shows.
     pub text: String,
     /// The risk, as far as it is known before planning.
     pub class: &'static str,

@@ -17,17 +17,13 @@ use crate::terms::{KafkaVersion, Position};
 /// The source of a log line. Each source has its own level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogLineSource {
-    /// The notices of krescue itself.
     Krescue,
-    /// The findings of scans and checks.
     Finding,
-    /// The steps of jobs.
     Job,
     /// The audit entries of this session and of others.
     Audit,
 }
 
-/// One effect outside of the state.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Opens the broker of this index among those found.
@@ -79,9 +75,7 @@ pub enum Effect {
     AskCluster,
     /// Plans the failover of consumer groups to a flow's target cluster.
     PlanFailover(FailoverRequest),
-    /// Reads the state of MirrorMaker 2.
     ReadMirror,
-    /// Writes the screen to a file.
     SaveScreen,
     /// Starts a recording, or ends the running one.
     Record {
@@ -90,15 +84,12 @@ pub enum Effect {
     },
     /// Throws away input that was typed ahead.
     DrainInput,
-    /// Writes a line to krescue's log.
     Log {
         target: LogLineSource,
         level: NoticeLevel,
         text: String,
     },
-    /// Ends the program.
     Quit,
-    /// Plans a change to the running cluster.
     PlanChange(AdminRequest),
     /// Plans the balance of a running broker. The throttle is in bytes per second.
     PlanBalance {
@@ -121,6 +112,13 @@ pub enum Effect {
     Route(RouteTask),
     /// Starts or stops following the broker's server log.
     FollowKafkaLog(bool),
+}
+
+impl Effect {
+    /// Writes a line of krescue itself to the log.
+    pub(crate) fn log(level: NoticeLevel, text: impl Into<String>) -> Self {
+        Self::Log { target: LogLineSource::Krescue, level, text: text.into() }
+    }
 }
 
 /// The effects of one event, in the order in which they run.

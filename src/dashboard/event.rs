@@ -63,7 +63,6 @@ pub enum Event {
     /// A poll found the broker in the same state as before.
     Present(Timestamp),
     Listed(Vec<LogDirOverview>),
-    /// The log dirs could not be listed.
     ListFailed(String),
     /// The facts for the Segments pane were read, or the read failed.
     Retention(Result<Arc<RetentionFacts>, String>),
@@ -86,7 +85,6 @@ pub enum Event {
     },
     /// The last job on these log dirs was killed before it finished.
     JobKilled(KilledJob),
-    /// A scan or a job began.
     WorkStarted {
         kind: WorkKind,
         at: Timestamp,
@@ -110,11 +108,8 @@ pub enum Event {
     Verified(Verified),
     /// A requested preflight ended with this many startup failures, data losses and warnings.
     Preflight([u64; 3]),
-    /// No plan could be made.
     PlanFailed(String),
-    /// The user cancelled the scan for a plan.
     PlanCancelled,
-    /// A job could not be started.
     ApplyFailed(String),
     /// The broker's startup was sampled.
     Boot(Box<StartupReport>),
@@ -127,7 +122,6 @@ pub enum Event {
     },
     /// The plans that were applied from this state dir, newest first.
     Kept(Vec<BackupFacts>),
-    /// The running cluster was sampled.
     Cluster(Box<ClusterFacts>),
     /// No broker of the cluster answered.
     ClusterLost {
@@ -136,7 +130,6 @@ pub enum Event {
     },
     /// The set of topics that ACLs hide changed. It applies to the [`Self::Cluster`] events that follow.
     HiddenTopics(HiddenTopics),
-    /// The state of MirrorMaker 2 was read.
     Mirror(MirrorRead),
     /// The replica state was read from the metadata log on disk.
     StoredReplicas(Arc<StoredReplicas>),
@@ -155,7 +148,6 @@ pub enum Event {
     CheckScanStarted(Timestamp),
     /// The scan of the check covered all partitions.
     CheckScanned(Arc<RecoveryPlan>),
-    /// The check was stopped before its end.
     CheckStopped,
     CheckFailed(String),
     /// The check has a newer report. The advice is the way to open its next step, if it has one.
@@ -188,11 +180,9 @@ pub enum Event {
         total: u64,
     },
     PlanRefused(Refused),
-    /// The title of each applied plan, by hash.
     AppliedTitles(HashMap<String, String>),
     /// For each plan that only later plans block, the one to undo first.
     UndoOrder(HashMap<String, String>),
-    /// A change to the running cluster was planned.
     ChangePlanned(Arc<CheckedChange>),
     /// No change could be planned, for this reason.
     ChangeNotPlanned(String),
@@ -215,7 +205,6 @@ pub enum Event {
     ManualRemedies(Box<FreeOffer>),
     FreeFacts(Box<FreeFacts>),
     BackupPlace(BackupVolume),
-    /// What a form has submitted has a result.
     FormAnswered(Submission, Box<FormResult>),
     /// The usage samples that earlier runs stored in the state dir.
     StoredUsage(Vec<UsedSample>),

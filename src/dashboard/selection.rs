@@ -72,7 +72,7 @@ pub(super) fn selected_offset(state: &State) -> Option<Offset> {
     }
     match view.pane {
         PaneId::Recovery => match *PartitionDetail::items(world, row).get(view.detail.as_ref()?.cursor)? {
-            DetailItem::Segment(index) => Some(world.planned(row)?.segments.get(index)?.base_offset),
+            DetailItem::Segment(index) => Some(world.logs.planned(row)?.segments.get(index)?.base_offset),
             DetailItem::Finding(_) => None,
         },
         PaneId::Segments => {

@@ -8,7 +8,6 @@ use super::screen_state::{is_confirming, requests};
 use super::session::Session;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::logs::row::DecisionState;
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{JobEvent, JobOutcome};
 use crate::plan::{HandOver, OnLoss, TruncationTarget, parse_partition};
@@ -75,7 +74,7 @@ fn the_menu_decides_on_the_open_partition() {
     assert_eq!(recovery.partitions, [partition]);
     let mut session = crashed();
     session.type_keys(":payments-1\n:leave\n");
-    assert_eq!(session.state.selected_log().unwrap().choice, DecisionState::Leave);
+    assert!(session.state.selected_log().unwrap().is_postponed);
     assert!(session.screen(120, 32).contains("DO NOT START"));
 }
 

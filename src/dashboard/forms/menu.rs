@@ -17,10 +17,9 @@ use crate::dashboard::selection::{selected_partition, selected_topic, selected_v
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::PartitionRow;
-use crate::plan::cleanup::{CleanupGoal, CleanupRequest};
+use crate::plan::cleanup::CleanupGoal;
 use crate::plan::{AdminRequest, Class, OnLoss};
 use crate::present::confirm::class_label;
-use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::{EvacuationRequest, Request};
 use crate::terms::Offset;
 
@@ -57,7 +56,7 @@ fn shown_key(state: &State, act: &Operation) -> Option<char> {
 
 /// Checks whether this host has what an action works on.
 fn can_apply(state: &State, act: &Operation) -> bool {
-    let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
+    let is_stopped = state.world.is_broker_down();
     let has_other_dir = state.world.logs.dirs.len() > 1;
     // Only the Replicas pane has the replicas of other brokers, and knows which ones are being moved.
     let is_replica = state.view.pane == PaneId::Replicas;
@@ -83,12 +82,10 @@ fn menu(state: &State) -> Vec<MenuItem> {
         }
         PaneId::Replicas => operation::admin::items(state),
         PaneId::Segments => {
-            let shorten = tried(state).map(CleanupRequest::new);
-            let shorten = shorten.map(|request| item(state, 'X', Operation::CleanUp(Box::new(request))));
+            let shorten = tried(state).map(|goal| item(state, 'X', Operation::clean_up(goal)));
             let offline = of_partition();
             let live = operation::admin::items(state);
-            let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
-            let rest = if is_stopped { [offline, live] } else { [live, offline] };
+            let rest = if state.world.is_broker_down() { [offline, live] } else { [live, offline] };
             shorten.into_iter().chain(rest.concat()).collect()
         }
         _ if partition.is_some() => of_partition(),
@@ -154,9 +151,9 @@ fn partition_menu(state: &State, row: &PartitionRow) -> Vec<MenuItem> {
 fn log_dir_menu(state: &State) -> Vec<MenuItem> {
     let mut items = vec![
         item(state, 'f', Operation::AskFree),
-        item(state, 's', Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Leftovers)))),
-        item(state, 'r', Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::PastRetention(Vec::new()))))),
-        item(state, 't', Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Strays)))),
+        item(state, 's', Operation::clean_up(CleanupGoal::Leftovers)),
+        item(state, 'r', Operation::clean_up(CleanupGoal::PastRetention(Vec::new()))),
+        item(state, 't', Operation::clean_up(CleanupGoal::Strays)),
         item(state, 'b', Operation::Balance),
     ];
     let logs = &state.world.logs;
@@ -178,9 +175,7 @@ fn log_dir_menu(state: &State) -> Vec<MenuItem> {
 fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
     let cordon = |(letter, on)| {
         let volume = cluster_volumes::rows::selected(state)?;
-        let broker = volume.broker;
-        let dir = volume.dir.clone();
-        let act = Operation::Change(AdminRequest::Cordon { broker, dir, on });
+        let act = Operation::Change(AdminRequest::Cordon { broker: volume.broker, dir: volume.dir.clone(), on });
         Some(MenuItem { class: class_label(Some(Class::A)), ..item(state, letter, act) })
     };
     [('C', true), ('u', false)].into_iter().filter_map(cordon).collect()
@@ -244,9 +239,9 @@ pub(crate) fn choose_action(state: &mut State, action: &Action) {
     }
 }
 
-/// Draws the menu.
 pub(crate) fn actions(
-    (items, cursor): (&[MenuItem], usize),
+    items: &[MenuItem],
+    cursor: usize,
     refused: Option<&str>,
     state: &State,
     theme: &Theme,
@@ -268,15 +263,10 @@ pub(crate) fn actions(
         let is_loss = item.class == class_label(Some(Class::C));
         let risk_style = if is_loss { theme.danger } else { theme.text };
         let styled = |text: String, own| Span::styled(text, if index == cursor { style } else { own });
-        dialog
-            .body
-            .line(vec![
-                mark,
-                styled(format!("{:<5}", item.letter), theme.key.patch(theme.title)),
-                styled(fit(&item.text, text_width) + "  ", theme.text),
-                styled(fit(item.class, risk_width), risk_style),
-            ])
-            .clickable(ClickTarget::Act(Action::Choose(item.letter)));
+        let key = styled(format!("{:<5}", item.letter), theme.key.patch(theme.title));
+        let text = styled(fit(&item.text, text_width) + "  ", theme.text);
+        let risk = styled(fit(item.class, risk_width), risk_style);
+        dialog.body.line(vec![mark, key, text, risk]).clickable(ClickTarget::Act(Action::Choose(item.letter)));
     }
     dialog.keep_visible = Some(cursor + 1);
     if let Some(item) = items.get(cursor) {

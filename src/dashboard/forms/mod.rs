@@ -12,6 +12,7 @@ pub(crate) mod move_replica;
 pub(crate) mod next_step;
 pub(crate) mod overlay;
 pub(crate) mod plan;
+mod prompt;
 pub(crate) mod recover;
 pub(crate) mod retention;
 pub(crate) mod route;

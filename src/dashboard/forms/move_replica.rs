@@ -64,11 +64,8 @@ pub(crate) fn open(state: &mut State, partition: TopicPartition, broker: i32) {
     let is_offline = is_stopped_here(state);
     let placement = if is_offline { on_disk(state, &partition) } else { as_reported(state, &partition, broker) };
     let Some(Placement { dir, bytes, all: mut targets }) = placement else {
-        return stack::explain(
-            state,
-            TITLE,
-            vec![format!("No log dir of broker {broker} is known to hold {partition}.")],
-        );
+        let why = format!("No log dir of broker {broker} is known to hold {partition}.");
+        return stack::explain(state, TITLE, vec![why]);
     };
     let from = dir.display().to_string();
     targets.retain(|target| Path::new(&target.dir) != dir);
@@ -81,10 +78,8 @@ pub(crate) fn open(state: &mut State, partition: TopicPartition, broker: i32) {
     let mut findings =
         row.iter().flat_map(|row| &row.findings).filter(|finding| is_served_here && finding.survives_startup());
     let corrupt_at = findings.find_map(|finding| Some(finding.damage?.first_offset));
-    stack::open(
-        state,
-        Overlay::Move(MoveForm { partition, broker, is_offline, corrupt_at, from, bytes, targets, selected: 0 }),
-    );
+    let form = MoveForm { partition, broker, is_offline, corrupt_at, from, bytes, targets, selected: 0 };
+    stack::open(state, Overlay::Move(form));
 }
 
 fn on_disk<'a>(state: &'a State, partition: &TopicPartition) -> Option<Placement<'a>> {

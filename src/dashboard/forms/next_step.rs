@@ -5,7 +5,7 @@
 
 use ratatui::text::Span;
 
-use crate::dashboard::action::{Action, Operation, OperationTarget, PaneId};
+use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open;
@@ -60,14 +60,13 @@ pub(crate) fn open_recover(state: &mut State, first: Option<String>, effects: &m
     }
 }
 
-/// Opens only the first step of the route.
 pub(crate) fn open_first_step(state: &mut State, first: Option<String>, effects: &mut Effects) {
     open_step_or_form(state, RecoverForm { first, follows: Follows::Step, ..RecoverForm::default() }, effects);
 }
 
 /// Opens the verdict's next step, or else the recovery form.
 fn open_step_or_form(state: &mut State, form: RecoverForm, effects: &mut Effects) {
-    if operation::rules::cleanup_refusal(state).is_some() || !follow_advice(state, &form, effects) {
+    if operation::rules::busy(state).is_some() || !follow_advice(state, &form, effects) {
         recover::update::start(state, form, effects);
     }
 }
@@ -137,7 +136,7 @@ pub(crate) fn open_step(state: &mut State, step: &NextStep, then: Resume, effect
 }
 
 pub(crate) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
-    match operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
+    match operation::rules::offline_refusal(state) {
         Some(why) => explain(state, "Cannot accept a loss now", vec![why]),
         None => open::submit(state, Submission::plan(Request::AcceptLoss), effects),
     }
@@ -147,7 +146,7 @@ pub(crate) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
 pub(crate) fn open_evacuation(state: &mut State, effects: &mut Effects) {
     let volumes = if state.view.pane == PaneId::Volumes { state.shown().volumes.as_ref() } else { None };
     let selected = volumes.and_then(|volumes| state.view.volumes.dir(&volumes.report));
-    let why = match (operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)), selected) {
+    let why = match (operation::rules::offline_refusal(state), selected) {
         (Some(why), _) => why,
         (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),
         (None, Some(row)) => {
@@ -158,7 +157,6 @@ pub(crate) fn open_evacuation(state: &mut State, effects: &mut Effects) {
     explain(state, "Cannot evacuate now", vec![why]);
 }
 
-/// Handles a key of the form that asks for the Kafka version.
 pub(crate) fn on_version_action(state: &mut State, mut form: VersionForm, action: &Action, effects: &mut Effects) {
     match (action, form.parsed()) {
         (Action::Edit(edit), _) => {
@@ -190,7 +188,6 @@ pub(crate) fn refused(refused: &Refused, theme: &Theme) -> Dialog {
     dialog
 }
 
-/// Draws the form that asks for the Kafka version.
 pub(crate) fn version(form: &VersionForm, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Which Kafka version will start?", 76);
     let text = "The plan depends on the version, and krescue could not detect it. The name of the broker's jar has \

@@ -17,13 +17,11 @@ use crate::dashboard::kit::{Filter, Prompt};
 use crate::dashboard::state::advice::Refused;
 use crate::present::facts::BackupFacts;
 
-/// A dialog.
 #[derive(Debug, Clone)]
 #[expect(clippy::large_enum_variant, reason = "few dialogs are open at once")]
 pub(crate) enum Overlay {
     /// The choice between several brokers on this host.
     Chooser {
-        /// The index of the selected broker.
         cursor: usize,
     },
     Help {
@@ -40,7 +38,6 @@ pub(crate) enum Overlay {
     /// The menu of actions.
     Acts {
         items: Vec<MenuItem>,
-        /// The index of the selected action in `items`.
         cursor: usize,
         /// Why the chosen action is not available.
         refused: Option<String>,
@@ -49,14 +46,12 @@ pub(crate) enum Overlay {
     Kept {
         /// The plans, newest first.
         items: Vec<BackupFacts>,
-        /// The index of the selected plan.
         cursor: usize,
         /// Why the chosen plan cannot be undone.
         refused: Option<String>,
     },
     /// The newest offline plan, or a plan for the running cluster.
     Plan(PlanDialog),
-    /// The form that frees disk space.
     FreeSpace(FreeDialog),
     /// The retention form.
     WhatIf,
@@ -84,6 +79,10 @@ pub(crate) enum Overlay {
 }
 
 impl Overlay {
+    pub(crate) fn lines(title: &str, lines: Vec<String>) -> Self {
+        Self::Lines { title: title.to_owned(), lines, scroll: 0 }
+    }
+
     pub(crate) fn is_plan(&self) -> bool {
         matches!(self, Self::Plan(_))
     }
@@ -119,7 +118,6 @@ impl Overlay {
         }
     }
 
-    /// Checks whether the dialog waits for a confirmation.
     pub(crate) fn has_prompt(&self) -> bool {
         self.prompt().is_some()
     }

@@ -95,7 +95,6 @@ fn command(state: &State, arguments: &[&str]) -> String {
     CommandLine::text_of(flags.map(String::as_str).chain(arguments.iter().copied()))
 }
 
-/// Returns the command that applies a plan.
 pub(crate) fn plan_command(state: &State, shown: &ShownPlan) -> String {
     let start = match &state.view.dialogs.facts_of(shown).arguments {
         Some(arguments) => CommandLine::text_of(arguments),

@@ -37,13 +37,12 @@ pub(super) fn replace(state: &mut State, form: Overlay) {
 }
 
 pub(crate) fn close(state: &mut State) {
-    let overlays = &mut state.view.overlays;
-    overlays.retain(|overlay| !overlay.is_form());
+    state.view.overlays.retain(|overlay| !overlay.is_form());
 }
 
 /// Explains in a dialog why a form cannot be opened.
 pub(super) fn explain(state: &mut State, title: &str, lines: Vec<String>) {
-    state.view.overlays.push(Overlay::Lines { title: title.to_owned(), lines, scroll: 0 });
+    state.view.overlays.push(Overlay::lines(title, lines));
 }
 
 pub(super) fn request(state: &mut State, request: Submission, effects: &mut Effects) {

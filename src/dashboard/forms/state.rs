@@ -22,7 +22,6 @@ pub struct DialogsView {
     pub(crate) progress: Option<(u64, u64)>,
     /// The hash of the plan that answers a [`Submission`], and that request. Cancelling discards the plan.
     pub(crate) chosen_plan: Option<(String, Submission)>,
-    /// The facts of the newest plan.
     pub(crate) facts: Option<Arc<PlanFacts>>,
     /// The titles of applied plans, by hash.
     pub(crate) applied_titles: HashMap<String, String>,

@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
-use crate::dashboard::state::advice::{PlanFacts, RepairChoices};
+use crate::dashboard::state::advice::PlanFacts;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan};
+use crate::present::offline::repair_options::PartitionRepairs;
 use crate::present::offline::request::Request;
 use crate::terms::TopicPartition;
 
@@ -33,7 +34,6 @@ impl Submission {
     }
 }
 
-/// The result of a [`Submission`].
 #[derive(Debug, Clone)]
 pub(crate) enum FormResult {
     /// The bytes that were read so far, and those to read.
@@ -42,7 +42,7 @@ pub(crate) enum FormResult {
         total: u64,
     },
     /// The compared options of the damaged partitions.
-    Choices(RepairChoices),
+    Choices(Vec<PartitionRepairs>),
     Planned {
         plan: Arc<RecoveryPlan>,
         hash: String,

@@ -13,7 +13,7 @@
 use ratatui::text::Span;
 use tui_input::InputRequest;
 
-use crate::dashboard::action::{Action, Operation, OperationTarget};
+use crate::dashboard::action::{Action, Operation};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::command;
 use crate::dashboard::forms::overlay::Overlay;
@@ -30,7 +30,6 @@ use crate::dashboard::state::logs::{NOT_A_PARTITION, PartitionDir};
 use crate::dashboard::verdict::wording::sentence;
 use crate::dashboard::{operation, selection};
 use crate::plan::{TruncationTarget, Verdict};
-use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::Request;
 use crate::present::offline::review::truncation_preview;
 use crate::present::plan_line::PlanLine;
@@ -62,7 +61,7 @@ impl TruncateForm {
 
     /// Returns the offsets of the partition, if a scan has read it.
     fn range(&self, state: &State) -> Option<OffsetRange> {
-        let log = state.world.planned(state.world.logs.row(self.log?)?)?;
+        let log = state.world.logs.planned(state.world.logs.row(self.log?)?)?;
         Some(OffsetRange {
             start: log.log_start_offset?,
             end: log.log_end_offset?,
@@ -133,9 +132,9 @@ struct OffsetRange {
 
 /// Opens the truncation form. `partition` is a dir name or its start. The offset is that of the selected segment or record.
 pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effects: &mut Effects) {
-    if let Some(why) = operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
+    if let Some(why) = operation::rules::offline_refusal(state) {
         let mut lines = vec![why];
-        if matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. })) {
+        if state.world.is_broker_running() {
             let whole = partition.as_deref().filter(|name| !name.ends_with('-'));
             lines.extend(alternatives(whole.unwrap_or("PARTITION")));
         }
@@ -272,11 +271,11 @@ pub(crate) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialo
     if is_choosing {
         add_choice(body, &form.choice, cells(2 + LABEL_WIDTH), theme);
     } else {
-        add_note(body, vec![Span::styled(range_text(form, state), theme.text)]);
+        add_note(body, Span::styled(range_text(form, state), theme.text));
     }
     add_field(body, "Offset", &form.offset, !is_choosing, theme);
     let help = "The first offset to delete. Or type high-watermark, last-stable or epoch N.";
-    add_note(body, vec![Span::styled(help, theme.dim)]);
+    add_note(body, Span::styled(help, theme.dim));
     match &form.effect {
         TruncateEffect::Incomplete => {}
         TruncateEffect::Invalid(why) => _ = dialog.pinned.text(why, theme.danger),
@@ -306,23 +305,21 @@ fn add_field(body: &mut Prose, name: &str, field: &TextField, has_focus: bool, t
     }
 }
 
-fn add_note(body: &mut Prose, note: Vec<Span<'static>>) {
-    body.hanging(vec![Span::raw(" ".repeat(2 + LABEL_WIDTH))], note);
+fn add_note(body: &mut Prose, note: Span<'static>) {
+    body.hanging(vec![Span::raw(" ".repeat(2 + LABEL_WIDTH))], vec![note]);
 }
 
 fn range_text(form: &TruncateForm, state: &State) -> String {
     let Some(range) = form.range(state) else {
         return "Its offsets are not scanned yet.".to_owned();
     };
+    let first = text::offset(range.start);
     if range.ends_at_damage {
-        let first = text::offset(range.start);
-        let damage = text::offset(range.end);
-        return format!("Offsets from {first}, with damage at {damage}.");
+        return format!("Offsets from {first}, with damage at {}.", text::offset(range.end));
     }
     if range.start >= range.end {
         return "The partition is empty.".to_owned();
     }
-    let first = text::offset(range.start);
     let last = text::offset(range.end.plus(-1));
     let high_watermark = range
         .high_watermark

@@ -75,7 +75,6 @@ pub(crate) fn choose_undo(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Draws the list of applied plans.
 pub(crate) fn applied_plans(
     items: &[BackupFacts],
     cursor: usize,

@@ -17,7 +17,7 @@ pub(crate) const PROMPT_GUARD_MS: i64 = 500;
 /// A line of text that may start with a proposed value. Typing replaces the proposal, and moving the cursor adopts it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TextField {
-    input: Input,
+    pub(super) input: Input,
     is_proposed: bool,
 }
 
@@ -31,11 +31,6 @@ impl TextField {
         self.input.value()
     }
 
-    /// Returns the position of the cursor in characters.
-    pub(crate) fn cursor(&self) -> usize {
-        self.input.cursor()
-    }
-
     pub(crate) fn is_proposed(&self) -> bool {
         self.is_proposed
     }
@@ -45,7 +40,6 @@ impl TextField {
         !self.is_proposed && !self.value().is_empty()
     }
 
-    /// Applies an editing key.
     pub(crate) fn edit(&mut self, request: InputRequest) {
         let replaces = matches!(
             request,
@@ -96,14 +90,11 @@ impl NameChoice {
     }
 }
 
-/// The confirmation of a plan.
 #[derive(Debug, Clone)]
 pub(crate) struct Prompt {
     /// What the user must type to confirm the plan.
     pub phrase: Phrase,
-    /// What the user has typed so far.
     pub input: Input,
-    /// The time when the prompt appeared.
     pub opened: Timestamp,
     /// Whether Enter was pressed on a wrong phrase.
     pub wrong: bool,

@@ -18,7 +18,6 @@ pub(crate) const MIN_FOLDED: usize = 2;
 /// The key that lists the folded rows, and folds them again.
 pub(crate) const FOLD_KEY: char = 'z';
 
-/// The direction in which a table is sorted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
     /// The usual order: names ascending, sizes and severities descending.
@@ -28,7 +27,6 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// Returns the opposite direction.
     #[must_use]
     pub(crate) fn turned(self) -> Self {
         match self {
@@ -113,12 +111,10 @@ impl Filter {
         filter
     }
 
-    /// Returns what was typed.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Returns what is wrong with the pattern.
     pub(crate) fn error(&self) -> Option<&str> {
         self.error.as_deref()
     }

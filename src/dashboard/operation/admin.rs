@@ -17,7 +17,7 @@ use crate::plan::{
 };
 use crate::present::admin::restoring;
 use crate::present::confirm::class_label;
-use crate::present::facts::{BackupFacts, BrokerRunState};
+use crate::present::facts::BackupFacts;
 use crate::present::mirror::{FailoverAction, FailoverRequest};
 use crate::present::text::{sentence, with_period};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
@@ -142,18 +142,18 @@ fn delete_records(words: &[&str], subject: AdminSubject) -> Result<AdminRequest,
         _ => (named(words, &VERBS, subject)?.0.to_string(), words),
     };
     let to = match words {
-        ["delete-before", offset] => {
-            let offset = offset.replace(',', "").parse().ok().filter(|offset| *offset >= 0);
-            RecordsTo::Offset(Offset(offset.ok_or("The offset must be a whole number, 0 or more.")?))
-        }
+        ["delete-before", offset] => RecordsTo::Offset(parse_offset(offset)?),
         ["delete-before-time", time] => RecordsTo::Time(parse_time(time)?),
         ["free", size] => RecordsTo::Free(parse_size(size)?),
         ["consumed"] => RecordsTo::Consumed,
-        _ => {
-            return Err("Expected delete-before N, delete-before-time TIME, free SIZE or consumed.".to_owned());
-        }
+        _ => return Err("Expected delete-before N, delete-before-time TIME, free SIZE or consumed.".to_owned()),
     };
     AdminRequest::deletion(&name, to).map_err(|why| sentence(&why))
+}
+
+pub(crate) fn parse_offset(text: &str) -> Result<Offset, String> {
+    let number = text.replace(',', "").parse().ok().filter(|number| *number >= 0);
+    Ok(Offset(number.ok_or("The offset must be a whole number, 0 or more.")?))
 }
 
 /// Returns the partition of a `move` command that names no log dir, if the broker of its replica is known.
@@ -173,11 +173,8 @@ pub(crate) fn selected_broker(state: &State) -> Option<i32> {
 
 /// Checks whether the selection belongs to this host's broker, and that broker is stopped.
 pub(crate) fn is_stopped_here(state: &State) -> bool {
-    state
-        .world
-        .broker
-        .as_ref()
-        .is_some_and(|here| here.broker_state == BrokerRunState::Down && here.node_id == subject(state).broker)
+    let here = state.world.broker.as_ref().and_then(|broker| broker.node_id);
+    state.world.is_broker_down() && here == selected_broker(state)
 }
 
 fn move_replica(words: &[&str], subject: AdminSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
@@ -245,7 +242,6 @@ fn named<'a>(
     }
 }
 
-/// Returns the menu rows for the selection.
 pub(crate) fn items(state: &State) -> Vec<MenuItem> {
     let mut subject = subject(state);
     if state.view.pane == PaneId::Replicas && state.view.replicas.page() == ReplicaPage::Brokers {
@@ -268,12 +264,8 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
     }
     if let Some(partition) = &subject.partition {
         let line = format!("delete-records {partition} delete-before ");
-        add(
-            'z',
-            Operation::AskCommand(line),
-            format!("Delete the oldest records of {partition}"),
-            class_label(Some(Class::C)),
-        );
+        let text = format!("Delete the oldest records of {partition}");
+        add('z', Operation::AskCommand(line), text, class_label(Some(Class::C)));
         if let Some(broker) = subject.broker {
             // In the other panes, the menu of a partition has this row.
             if state.view.pane == PaneId::Replicas {
@@ -350,12 +342,9 @@ pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
         } else if state.world.is_of_another_cluster(change) {
             Some("it was made to another cluster".to_owned())
         } else {
-            let is_covered = newer.any(|newer_change| {
-                state
-                    .made_with(&change.plan)
-                    .iter()
-                    .any(|part| part.restore_request() == newer_change.plan.restore_request())
-            });
+            let parts = state.made_with(&change.plan);
+            let is_covered =
+                newer.any(|newer| parts.iter().any(|part| part.restore_request() == newer.plan.restore_request()));
             is_covered.then(|| "restore the newer change first".to_owned())
         };
         BackupFacts {
@@ -368,12 +357,8 @@ pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
         }
     };
     // A plan for several topics has one row.
-    changes
-        .iter()
-        .enumerate()
-        .filter(|(_, change)| state.made_with(&change.plan).last() == Some(&change.plan))
-        .map(row)
-        .collect()
+    let is_last_part = |change: &TemporaryChange| state.made_with(&change.plan).last() == Some(&change.plan);
+    changes.iter().enumerate().filter(|(_, change)| is_last_part(change)).map(row).collect()
 }
 
 /// Returns the change to the running cluster that a row of the undo list stands for, if any.
@@ -384,7 +369,7 @@ pub(crate) fn change_of<'a>(state: &'a State, row: &BackupFacts) -> Option<&'a T
 /// Returns a refusal while another request to the cluster is in progress.
 pub(crate) fn busy(state: &State) -> Option<String> {
     let work = state.world.admin_work.as_ref()?;
-    Some(format!("Wait for the brokers to answer ({}).", work.what))
+    Some(format!("Wait for the brokers to answer ({work})."))
 }
 
 /// Checks whether the retention form asks for new limits. It works on this host's segments, and needs no broker.
@@ -457,7 +442,7 @@ pub(super) fn failover_refusal(state: &State, request: &FailoverRequest) -> Opti
     let world = &state.world;
     let target = &request.flow.target;
     if let Some(work) = &world.admin_work {
-        return Some(format!("{} is in progress", work.what));
+        return Some(format!("{work} is in progress"));
     }
     if !matches!(&world.mirror, Some(Ok(mirror)) if mirror.living.contains(target)) {
         return Some(format!(

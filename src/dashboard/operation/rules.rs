@@ -171,7 +171,7 @@ fn risk(state: &State, act: &Operation) -> &'static str {
 /// Returns why `act` is not available now.
 pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
     let world = &state.world;
-    let offline = || busy(state).or_else(|| broker_refusal(world.broker_state()?));
+    let offline = || offline_refusal(state);
     match act {
         Operation::Scan
         | Operation::Verify(_)
@@ -217,11 +217,11 @@ pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
     }
 }
 
-/// Returns why the log dirs cannot be read for a plan now.
-fn busy(state: &State) -> Option<String> {
+/// Returns why the log dirs cannot be read for a plan now. A cleanup needs no more than that.
+pub(crate) fn busy(state: &State) -> Option<String> {
     let text = match state.world.busy() {
         _ if state.world.broker.is_none() => "No broker is open.",
-        _ if state.world.logs.is_at_gate() => "A plan is about to be applied. Wait for it.",
+        _ if state.world.logs.check.is_at_gate => "A plan is about to be applied. Wait for it.",
         Some(work) if work.is_apply() => "A plan is being applied. Wait for it, or type :stop to stop it.",
         Some(_) => "A scan is running. Wait for it, or type :stop to stop it.",
         None => return None,
@@ -229,20 +229,18 @@ fn busy(state: &State) -> Option<String> {
     Some(text.to_owned())
 }
 
-/// Returns why the broker's files cannot be changed.
-fn broker_refusal(broker_state: &BrokerRunState) -> Option<String> {
-    let cause = match broker_state {
+/// Returns why no change to the broker's files can be planned now.
+pub(crate) fn offline_refusal(state: &State) -> Option<String> {
+    if let Some(why) = busy(state) {
+        return Some(why);
+    }
+    let cause = match state.world.broker_state()? {
         BrokerRunState::Down => return None,
         BrokerRunState::Running { pid: Some(pid) } => format!("The broker is running (pid {pid})."),
         BrokerRunState::Running { pid: None } => "The broker is running.".to_owned(),
         BrokerRunState::Unknown { why } => with_period(&format!("It is unknown whether the broker is running: {why}")),
     };
     Some(format!("{cause} krescue changes its files only while it is stopped."))
-}
-
-/// Returns why no cleanup can be planned now. A cleanup can be planned while the broker is running.
-pub(crate) fn cleanup_refusal(state: &State) -> Option<String> {
-    refusal(state, &Operation::AskFree)
 }
 
 fn cannot_recover(row: &PartitionRow) -> Option<String> {

@@ -147,7 +147,7 @@ impl Dashboard {
             host,
             access: if self.check.is_requested { HostAccess::PREFLIGHT } else { HostAccess::DASHBOARD },
             unrecorded: if is_read_only { unrecorded.collect() } else { HashMap::new() },
-            spared: self.state.route().spared.clone(),
+            spared: self.state.view.route.spared.clone(),
             consent: self.state.route_run().map(|active| active.run.consent.clone()),
             messages: self.messages.clone(),
             is_cancelled: Arc::default(),
@@ -160,8 +160,8 @@ impl Dashboard {
     /// Checks them again from time to time, because no poll sees that a segment has lost its records.
     pub(super) fn renew_step(&mut self) {
         let world = &self.state.world;
-        let is_serving = world.is_starting().is_none() && world.logs.diagnosed().is_some();
-        let is_resuming = self.state.route().end.is_some() && route::open::is_open(&self.state);
+        let is_serving = world.is_starting().is_none() && world.logs.check.diagnosed.is_some();
+        let is_resuming = self.state.view.route.end.is_some() && route::open::is_open(&self.state);
         // A dialog keeps the step that it was opened for.
         let may_renew = self.state.view.overlays.iter().all(Overlay::is_text) || is_resuming;
         let is_due = self.check.renew_at.is_some_and(|at| at <= Instant::now());
@@ -328,7 +328,7 @@ impl Dashboard {
     /// last scan can be used at once. An explicit scan also rereads what a saved scan let the last check skip.
     pub(super) fn wait_for_check(&mut self, request: &Request) -> bool {
         let world = &self.state.world;
-        let is_preparing = *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
+        let is_preparing = world.logs.check.stage == CheckStage::Preparing && world.list_error.is_none();
         let has_skipped = world.logs.report().is_some_and(|report| report.saved_scan.was_trusted());
         if has_skipped && self.state.view.pending == Pending::Nothing {
             self.stop_check();

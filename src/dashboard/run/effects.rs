@@ -16,7 +16,7 @@ use super::workers::cluster::ClusterWatch;
 use super::workers::inspect::{InspectionPurpose, Opened, with_current_time};
 use super::workers::kafka_log::KafkaLogWatch;
 use super::workers::log_view;
-use super::workers::message::{Message, spawn_event};
+use super::workers::message::Message;
 use super::workers::planning::{WantedSpace, offer_cleanup};
 use super::workers::retention::read_retention;
 use super::workers::undo::send_backups;
@@ -42,6 +42,8 @@ use crate::present::recording::Fact;
 use crate::present::text::sentence;
 use crate::settings::{broker_login, broker_login_ban};
 use crate::terms::broker_login::LoginOffer;
+
+const NO_OPEN_BROKER: &str = "no broker is open";
 
 impl Effect {
     /// Checks whether the effect prepares a change, and so needs a writable state dir.
@@ -70,7 +72,7 @@ impl Dashboard {
         }
         let context = &self.context;
         let messages = &self.messages;
-        let candidate = || self.candidates.get(self.chosen).cloned();
+        let candidate = || self.candidate().cloned();
         match effect {
             Effect::OpenBroker(index) => {
                 self.chosen = index;
@@ -88,12 +90,8 @@ impl Dashboard {
             }
             Effect::ReadRetention => self.read_retention(),
             Effect::ReadVolumes => self.read_volumes(),
-            Effect::SampleVolumes => {
-                sample_volumes(&self.context, self.state.world.volumes.as_deref(), &self.messages);
-            }
-            Effect::ListFiles { dir, name } => {
-                list_files(self.state.world.volumes.as_deref(), dir, name, &self.messages);
-            }
+            Effect::SampleVolumes => sample_volumes(context, self.state.world.volumes.as_deref(), messages),
+            Effect::ListFiles { dir, name } => list_files(self.state.world.volumes.as_deref(), dir, name, messages),
             Effect::OfferFree { dir, target } => self.offer_free(dir, target),
             Effect::Plan(request) => self.plan(request),
             Effect::Verify(scope) => self.verify(scope),
@@ -104,14 +102,11 @@ impl Dashboard {
             Effect::StopJob { .. } => {
                 let stopped = self.job.as_ref().map(WatchedJob::stop);
                 if let Some(Err(error)) = stopped {
-                    self.tell(NoticeLevel::Error, error.sentence());
+                    self.notify(NoticeLevel::Error, error.sentence());
                 }
             }
             Effect::ReadBytes { log, file, position } => {
-                spawn_event(&self.messages, move || {
-                    let view = read_bytes(file, position);
-                    Event::Bytes { log, view }
-                });
+                self.messages.spawn_event(move || Event::Bytes { log, view: read_bytes(file, position) });
             }
             Effect::WatchCluster(is_watching) => self.watch_cluster(is_watching),
             Effect::AskCluster => {
@@ -119,22 +114,18 @@ impl Dashboard {
                     cluster.at_once();
                 }
             }
-            Effect::PlanBalance { broker, throttle } => {
-                plan_balance(context, candidate(), (broker, throttle), messages);
-            }
+            Effect::PlanBalance { broker, throttle } => plan_balance(context, candidate(), broker, throttle, messages),
             Effect::PlanChange(request) => plan_change(context, candidate(), request, messages),
             Effect::PlanFailover(request) => plan_failover(context, request, messages),
             Effect::ApplyChange { hash, folder, is_lasting } => {
                 apply_change(context, candidate(), hash, folder, is_lasting, messages);
             }
-            Effect::MakeChecklist(request) => {
-                make_checklist(context, self.host.as_deref(), request, messages);
-            }
+            Effect::MakeChecklist(request) => make_checklist(context, self.host.as_deref(), request, messages),
             Effect::UseVersion(version) => self.use_version(version),
             Effect::Ask(query) => self.answer_query(query),
             Effect::ReadMirror => self.read_mirror(),
             Effect::Submit(submission) => self.submit(submission),
-            Effect::CancelSubmission => self.cancel_submission(),
+            Effect::CancelSubmission => self.form = None,
             Effect::Route(task) => self.run_route_task(task),
             Effect::FollowKafkaLog(is_open) => {
                 self.kafka_log = is_open.then(|| KafkaLogWatch::start(&self.messages));
@@ -157,7 +148,7 @@ impl Dashboard {
 
     /// Starts or pauses the polling of the cluster.
     pub(super) fn watch_cluster(&mut self, is_watching: bool) {
-        let candidate = self.candidates.get(self.chosen).cloned();
+        let candidate = self.candidate().cloned();
         let start = || ClusterWatch::start(&self.context, candidate, self.host.as_deref(), &self.messages);
         self.cluster.get_or_insert_with(start).set(is_watching);
     }
@@ -166,14 +157,14 @@ impl Dashboard {
     fn read_mirror(&self) {
         let dirs = self.host.as_ref().map(|host| host.log_dirs.clone());
         let context = with_current_time(&self.context);
-        spawn_event(&self.messages, move || {
+        self.messages.spawn_event(move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
             let read = read.map_err(|error| error.in_one_line());
             Event::Mirror(read.map(Arc::new))
         });
     }
 
-    pub(super) fn tell(&mut self, level: NoticeLevel, text: String) {
+    pub(super) fn notify(&mut self, level: NoticeLevel, text: String) {
         self.update(Event::Notice { level, text });
     }
 
@@ -182,31 +173,25 @@ impl Dashboard {
         Some(Opened { host: self.host.clone()?, shares_snapshot })
     }
 
-    /// Reads what retention depends on, in a thread.
     fn read_retention(&mut self) {
         let Some(host) = self.opened(self.state.world.retention.is_none()) else {
-            let cause = "no broker is open".to_owned();
-            return self.update(Event::Retention(Err(cause)));
+            return self.update(Event::Retention(Err(NO_OPEN_BROKER.to_owned())));
         };
         let world = &self.state.world;
         let sampled = world.logs.sample.as_ref().and(world.retention.clone());
         read_retention(&self.context, host, sampled, &self.messages);
     }
 
-    /// Inspects the volumes, in a thread.
     fn read_volumes(&mut self) {
         let Some(host) = self.opened(self.state.world.volumes.is_none()) else {
-            let cause = "no broker is open".to_owned();
-            return self.update(Event::Volumes(Err(cause)));
+            return self.update(Event::Volumes(Err(NO_OPEN_BROKER.to_owned())));
         };
         read_volumes(&self.context, host, &self.failures, &self.messages);
     }
 
-    /// Finds what can be deleted to free space, in a thread.
     fn offer_free(&mut self, dir: PathBuf, target: u64) {
         let Some(host) = self.opened(self.is_snapshot_current()) else {
-            let cause = "no broker is open".to_owned();
-            return self.update(Event::FreeOffer(Err(cause)));
+            return self.update(Event::FreeOffer(Err(NO_OPEN_BROKER.to_owned())));
         };
         let amount = WantedSpace {
             bytes: target,
@@ -257,24 +242,22 @@ impl Dashboard {
     pub(super) fn record(&mut self, file: Option<PathBuf>, known: Vec<Fact>) {
         if let Some(recorder) = self.recorder.take() {
             let text = format!("Saved the recording {}.", recorder.path().display());
-            return self.tell(NoticeLevel::Note, text);
+            return self.notify(NoticeLevel::Note, text);
         }
         let Some(file) = file.or_else(|| self.state_file("recordings", "jsonl")) else {
             let text = "Cannot record: no state dir is writable. Name a file with :record FILE.";
-            return self.tell(NoticeLevel::Warn, text.to_owned());
+            return self.notify(NoticeLevel::Warn, text.to_owned());
         };
-        let log_dirs = self.candidates.get(self.chosen);
-        let log_dirs = log_dirs.map_or(Vec::new(), |broker| broker.broker.log_dirs.value.clone());
-        match Recorder::create(&file, &self.context.host, now(), &log_dirs) {
+        match Recorder::create(&file, &self.context.host, now(), &self.configured_log_dirs()) {
             Ok(recorder) => {
                 let text = format!("Recording to {}. Type :record to stop.", recorder.path().display());
                 self.recorder = Some(recorder);
                 for fact in known {
                     self.record_fact(fact);
                 }
-                self.tell(NoticeLevel::Note, text);
+                self.notify(NoticeLevel::Note, text);
             }
-            Err(error) => self.tell(NoticeLevel::Warn, error.to_string()),
+            Err(error) => self.notify(NoticeLevel::Warn, error.to_string()),
         }
     }
 
@@ -291,22 +274,18 @@ impl Dashboard {
         let written = self.recorder.as_mut().map(|recorder| recorder.take(now(), fact));
         if let Some(Err(error)) = written {
             self.recorder = None;
-            self.tell(NoticeLevel::Error, format!("The recording stopped: {error}"));
+            self.notify(NoticeLevel::Error, format!("The recording stopped: {error}"));
         }
     }
 
     fn save_screen(&mut self) {
-        let text = to_text(&self.drawn);
-        let place = self.state_file("screens", "txt");
-        let written = place.as_ref().map(|path| files::write(path, text));
-        match (place, written) {
-            (Some(path), Some(Ok(()))) => {
-                self.tell(NoticeLevel::Note, format!("Saved the screen as {}.", path.display()));
-            }
-            (Some(path), Some(Err(error))) => {
-                self.tell(NoticeLevel::Warn, format!("Cannot save the screen as {}: {error}", path.display()));
-            }
-            _ => self.tell(NoticeLevel::Warn, "Cannot save the screen: no state dir is writable.".to_owned()),
+        let Some(path) = self.state_file("screens", "txt") else {
+            return self.notify(NoticeLevel::Warn, "Cannot save the screen: no state dir is writable.".to_owned());
+        };
+        let name = path.display();
+        match files::write(&path, to_text(&self.drawn)) {
+            Ok(()) => self.notify(NoticeLevel::Note, format!("Saved the screen as {name}.")),
+            Err(error) => self.notify(NoticeLevel::Warn, format!("Cannot save the screen as {name}: {error}")),
         }
     }
 
@@ -321,7 +300,7 @@ impl Dashboard {
 
     /// Finds out whether the opened broker's login would help this session, and reads it if the session asked for it.
     fn find_broker_login(&mut self) {
-        let Some(node) = self.candidates.get(self.chosen) else {
+        let Some(node) = self.candidate() else {
             return;
         };
         self.state.view.broker_login = BrokerLogin::Unused(login_offer(&self.context, node));
@@ -343,20 +322,18 @@ impl Dashboard {
                 (None, None) => "This broker is not known to need a login for its peers.".to_owned(),
             },
         };
-        self.tell(NoticeLevel::Warn, refusal);
+        self.notify(NoticeLevel::Warn, refusal);
     }
 
     /// Reads the login in a thread, because opening a key store takes time.
     fn read_broker_login(&self) {
-        let Some(node) = self.candidates.get(self.chosen).cloned() else {
+        let Some(node) = self.candidate().cloned() else {
             return;
         };
         let context = Arc::clone(&self.context);
-        let messages = self.messages.clone();
-        std::thread::spawn(move || {
+        self.messages.spawn(move |messages| {
             let identity = broker_identity(&context, &node).map_err(|error| error_text(&error));
-            // Sending fails only after the dashboard has closed.
-            let _ = messages.send(Message::BrokerLogin(identity));
+            messages.send(Message::BrokerLogin(identity));
         });
     }
 
@@ -364,9 +341,9 @@ impl Dashboard {
         let name = match identity {
             Ok(Some(name)) => name,
             Ok(None) => return,
-            Err(text) => return self.tell(NoticeLevel::Error, text),
+            Err(text) => return self.notify(NoticeLevel::Error, text),
         };
-        self.tell(NoticeLevel::Note, format!("This session connects with the broker's login, as {name}."));
+        self.notify(NoticeLevel::Note, format!("This session connects with the broker's login, as {name}."));
         self.state.view.broker_login = BrokerLogin::InUse(name);
         if uses_broker_login(&self.context) {
             return;

@@ -29,7 +29,7 @@ const RUNNING_COMPARE_INTERVAL: Duration = Duration::from_secs(5);
 /// The inspections of the broker. Only the newest one counts, because an older one may have seen older files.
 #[derive(Debug, Default)]
 pub(super) struct Inspections {
-    newest: u64,
+    pub(super) newest: u64,
     /// Whether the newest one has not reported its end yet.
     is_running: bool,
 }
@@ -41,17 +41,13 @@ impl Dashboard {
         if self.gate.is_some() {
             return;
         }
-        let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
+        let Some(candidate) = self.candidate().cloned() else {
             return;
         };
         self.discard_check_result();
         self.inspections.newest += 1;
         self.inspections.is_running = true;
         inspect(&self.context, candidate, purpose, self.inspections.newest, &self.messages);
-    }
-
-    pub(super) fn newest_inspection(&self) -> u64 {
-        self.inspections.newest
     }
 
     pub(super) fn is_inspecting(&self) -> bool {
@@ -67,9 +63,7 @@ impl Dashboard {
     pub(super) fn on_message(&mut self, item: Message) {
         match item {
             Message::Event(event) => self.on_event(event),
-            Message::Inspection(id, item) if id == self.inspections.newest => {
-                self.on_message(*item);
-            }
+            Message::Inspection(id, item) if id == self.inspections.newest => self.on_message(*item),
             Message::Inspection(..) => {}
             Message::InspectionEnded => self.inspections.is_running = false,
             Message::Inspected(host) => self.on_inspected(host),
@@ -130,10 +124,9 @@ impl Dashboard {
             self.startup = StartupObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
         }
         // The state of a log dir depends on the presence and on `log.dirs`, so a change has the volumes read again.
-        let has_changed = self
-            .host
-            .as_ref()
-            .is_some_and(|known| known.broker_state != host.broker_state || known.log_dirs != host.log_dirs);
+        let known = self.host.as_ref();
+        let has_changed =
+            known.is_some_and(|known| known.broker_state != host.broker_state || known.log_dirs != host.log_dirs);
         let is_first = self.host.replace(host).is_none();
         if is_first || has_changed {
             self.find_kafka_log();
@@ -146,7 +139,7 @@ impl Dashboard {
 
     /// Stops the scans that began while the broker was stopped. They read at full speed, and their results are void now.
     fn stop_reading(&mut self) {
-        if self.host.as_ref().is_some_and(|host| host.broker_state == HostBrokerState::Down) {
+        if self.is_broker_down() {
             self.stop_check();
             if let Some(scan) = &self.scan {
                 scan.cancel();
@@ -165,7 +158,7 @@ impl Dashboard {
             }
             Some(Err(error)) => {
                 let text = format!("Job {id} is running, but krescue cannot follow it: {}", error.sentence());
-                self.tell(NoticeLevel::Error, text);
+                self.notify(NoticeLevel::Error, text);
             }
             None => {}
         }

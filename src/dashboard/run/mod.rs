@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::{Instant, sleep_until};
 
 use self::check::AutoCheck;
@@ -26,7 +26,7 @@ use self::terminal::{Screen, Signals, TerminalInput, has_hung_up, spawn_input};
 use self::workers::advice::Offered;
 use self::workers::cluster::ClusterWatch;
 use self::workers::kafka_log::KafkaLogWatch;
-use self::workers::message::Message;
+use self::workers::message::{Message, MessageSender};
 use self::workers::planning::WorkerHandle;
 use self::workers::replay::{ReplayClock, spawn_replay};
 use self::workers::startup::StartupObserver;
@@ -61,10 +61,8 @@ const FRAME: Duration = Duration::from_millis(100);
 /// The same for a remote terminal.
 const FRAME_REMOTE: Duration = Duration::from_millis(250);
 
-/// What the dashboard is opened with.
 #[derive(Debug)]
 pub(crate) struct Opening {
-    /// Settings and host.
     pub context: Context,
     /// The brokers that were found; several make a chooser.
     pub candidates: Vec<BrokerCandidate>,
@@ -74,11 +72,9 @@ pub(crate) struct Opening {
     pub look: Appearance,
     /// Whether the terminal is remote, so that frames are sent less often.
     pub remote: bool,
-    /// The host or the recording to show.
     pub show: Show,
 }
 
-/// What the dashboard opens on.
 #[derive(Debug)]
 pub(crate) enum Show {
     Host,
@@ -105,11 +101,7 @@ pub(crate) struct Start {
 }
 
 /// Shows the dashboard from `start` until it is left; returns the id of a job that still runs.
-///
-/// # Errors
-///
-/// Returns an error if the terminal cannot be opened, read or written.
-pub(crate) fn run(opening: Opening, start: Start) -> io::Result<Option<String>> {
+pub(crate) fn run(mut opening: Opening, start: Start) -> io::Result<Option<String>> {
     workers::log_view::capture();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
@@ -117,16 +109,13 @@ pub(crate) fn run(opening: Opening, start: Start) -> io::Result<Option<String>> 
         for note in &opening.notes {
             workers::log_view::log(LogLineSource::Krescue, NoticeLevel::Warn, note);
         }
-        let mut opening = opening;
         let (mut dashboard, messages) = Dashboard::new(&mut opening);
         dashboard.start(opening.show);
         dashboard.state.view.hint = start.hint;
         dashboard.state.view.hint_after_job = start.hint_after_job;
         dashboard.state.view.is_mouse_off = !dashboard.context.settings.mouse;
         if let Some(pane) = start.pane {
-            let action = Action::ShowPane(pane);
-            let at = dashboard.now();
-            dashboard.update(Event::Action { action, at });
+            dashboard.act(Action::ShowPane(pane));
         }
         let shown = dashboard.show(&mut screen, messages).await;
         drop(screen);
@@ -182,10 +171,9 @@ struct Dashboard {
     cluster: Option<ClusterWatch>,
     /// The log dir failures that were found in server.log so far.
     failures: Arc<Mutex<FailureLog>>,
-    messages: UnboundedSender<Message>,
+    messages: MessageSender,
     /// The screen as it was drawn last.
     drawn: Buffer,
-    /// What the loop is to do next.
     flags: LoopFlags,
     state: State,
     root: Root,
@@ -202,13 +190,11 @@ struct Dashboard {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "flags that do not depend on each other")]
 struct LoopFlags {
-    /// Draw the screen.
     draw: bool,
     /// Do not wait for the next frame, because the operator waits for this one.
     at_once: bool,
     /// Throw away input that is there.
     drain: bool,
-    /// End.
     quit: bool,
 }
 
@@ -224,12 +210,12 @@ enum Wake {
 
 impl Dashboard {
     fn new(opening: &mut Opening) -> (Self, UnboundedReceiver<Message>) {
-        let (messages, receiver) = unbounded_channel();
-        let sender = messages.clone();
+        let (sender, receiver) = unbounded_channel();
+        let messages = MessageSender(sender);
+        let hangs = messages.clone();
         crate::disk::report_hangs_to(move |text| {
             tracing::warn!(target: "engine", "{text}");
-            let level = NoticeLevel::Warn;
-            let _ = sender.send(Message::Event(Event::Notice { level, text }));
+            hangs.notify(NoticeLevel::Warn, text);
         });
         let (replay, why) = match &opening.show {
             Show::Recording { recording, speed } => {
@@ -248,7 +234,7 @@ impl Dashboard {
             now: replay.as_ref().map_or_else(now, ReplayClock::now),
         };
         let mut state = State::new(setup);
-        state.view.hand_over.0 = HandOver::Clean;
+        state.view.hand_over = HandOver::Clean;
         let dashboard = Self {
             context: Arc::new(opening.context.clone()),
             first_context: Arc::new(opening.context.clone()),
@@ -321,14 +307,21 @@ impl Dashboard {
             return;
         };
         if let Some(text) = recording.left_out() {
-            self.tell(NoticeLevel::Warn, text);
+            self.notify(NoticeLevel::Warn, text);
         }
         if recording.is_of_a_cluster() {
-            let action = Action::ShowPane(PaneId::Replicas);
-            let at = clock.now();
-            self.update(Event::Action { action, at });
+            self.act(Action::ShowPane(PaneId::Replicas));
         }
-        spawn_replay(recording.facts, clock, &self.messages);
+        spawn_replay(recording.facts, clock, &self.messages.0);
+    }
+
+    fn act(&mut self, action: Action) {
+        self.update(Event::Action { action, at: self.now() });
+    }
+
+    /// Returns the open broker as it was found.
+    fn candidate(&self) -> Option<&BrokerCandidate> {
+        self.candidates.get(self.chosen)
     }
 
     /// Applies an event to the state and runs its effects.
@@ -425,11 +418,7 @@ impl Dashboard {
 
     fn on_input(&mut self, input: &TerminalInput) {
         match input {
-            TerminalInput::Key(key) => {
-                let action = self.root.on_key(&self.state, *key);
-                let at = self.now();
-                self.update(Event::Action { action, at });
-            }
+            TerminalInput::Key(key) => self.act(self.root.on_key(&self.state, *key)),
             TerminalInput::Mouse(mouse) => {
                 if let Some(event) = self.root.on_mouse(&self.state, *mouse, self.now()) {
                     self.update(event);

@@ -182,11 +182,8 @@ impl Dashboard {
         let seen = self.changes.modified.as_ref();
         if let Some(seen) = seen.filter(|seen| seen.differs_from(modified, is_running)) {
             let is_routine = is_running && seen.has_same_disks(modified);
-            self.inspect_changed_host(if is_routine {
-                MIN_INSPECTION_INTERVAL_RUNNING
-            } else {
-                MIN_INSPECTION_INTERVAL
-            });
+            let interval = if is_routine { MIN_INSPECTION_INTERVAL_RUNNING } else { MIN_INSPECTION_INTERVAL };
+            self.inspect_changed_host(interval);
         }
     }
 
@@ -197,20 +194,18 @@ impl Dashboard {
         if !is_due || !self.is_idle() || !self.is_broker_down() {
             return;
         }
-        let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
+        let Some(candidate) = self.candidate().cloned() else {
             return;
         };
         self.changes.rules_due = None;
         let context = with_current_time(&self.context);
-        let messages = self.messages.clone();
-        let id = self.newest_inspection();
-        std::thread::spawn(move || {
+        let id = self.inspections.newest;
+        self.messages.spawn(move |messages| {
             let begin = Instant::now();
             let host = Host::open_in_any_state(&context, candidate, HostAccess::DASHBOARD.limited_to(Network::Offline));
             let rules = host.ok().filter(|host| host.broker_state.is_down()).map(|host| RuleDigest::of(&host));
             let polled = Message::RulesPolled(rules.map(Box::new), begin.elapsed());
-            // Sending fails only after the dashboard has closed.
-            let _ = messages.send(Message::Inspection(id, Box::new(polled)));
+            messages.send(Message::Inspection(id, Box::new(polled)));
         });
     }
 
@@ -260,16 +255,11 @@ impl Dashboard {
     /// Lists the saved changes to the cluster every few seconds, to notice those of another krescue on this host.
     pub(super) fn poll_active_changes(&mut self) {
         let poll = &mut self.changes.active;
-        let state = &self.state;
-        let shown = || ActiveChanges {
-            all: state.world.changes.all.clone(),
-            lasting: state.world.changes.lasting.clone(),
-            combined: state.world.changes.combined.clone(),
-        };
+        let shown = &self.state.world.changes;
         if let Some((thread, before)) = poll.running.take_if(|running| running.0.is_finished()) {
             poll.due = Some(Instant::now() + ACTIVE_CHANGES_INTERVAL);
             // A change of this dashboard in the meantime is newer than the listing.
-            if let Some(listed) = thread.join().ok().filter(|listed| *listed != before && before == shown()) {
+            if let Some(listed) = thread.join().ok().filter(|listed| *listed != before && before == *shown) {
                 self.update(Event::ChangesListed(listed));
                 // A quota or a limit changes the next step for a volume.
                 if self.state.view.overlays.is_empty() {
@@ -278,7 +268,7 @@ impl Dashboard {
             }
         } else if poll.running.is_none() && poll.due <= Some(Instant::now()) && self.host.is_some() {
             let context = Arc::clone(&self.context);
-            poll.running = Some((std::thread::spawn(move || active_changes(&context)), shown()));
+            poll.running = Some((std::thread::spawn(move || active_changes(&context)), shown.clone()));
         }
     }
 
@@ -297,7 +287,7 @@ impl Dashboard {
         // The coordinators need some seconds after a startup.
         let lacks_answer =
             |run: &DiagnosisRun| has_quorum && !run.sources.missing(&[CheckSource::Consumers]).is_empty();
-        let is_alert = world.logs.diagnosed().is_none_or(lacks_answer)
+        let is_alert = world.logs.check.diagnosed.as_ref().is_none_or(lacks_answer)
             || poll.has_seen_quorum && !has_quorum
             || world.health.under_replicated > 0
             || world.logs.diagnoses().iter().any(|diagnosis| diagnosis.harm < Harm::Note);
@@ -309,7 +299,7 @@ impl Dashboard {
                 Some(Instant::now() + (took * ALERT_PAUSE_PER_RUN).clamp(MIN_ALERT_PAUSE, MIN_DIAGNOSIS_PAUSE));
             if running.is_some()
                 && let Some(found) = found
-                && Some(&found) != self.state.world.logs.diagnosed()
+                && Some(&found) != self.state.world.logs.check.diagnosed.as_ref()
             {
                 self.update(Event::Diagnosed(found));
             }

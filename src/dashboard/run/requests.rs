@@ -10,7 +10,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::workers::advice::error_text;
 use super::workers::inspect::{InspectionPurpose, inspect_for_scan, with_current_time};
-use super::workers::message::{Message, spawn_event};
 use super::workers::planning::{PlanningWorker, WorkerHandle, naming_the_broker};
 use super::workers::route::{StepPlanner, plan_change, run_service};
 use super::workers::work::{RunningScan, ScanPurpose};
@@ -84,13 +83,9 @@ impl Dashboard {
         self.planning = self.start_worker(with_current_time(&self.context), request, None);
     }
 
-    pub(super) fn cancel_submission(&mut self) {
-        self.form = None;
-    }
-
     /// Cancels the previous submission of a form, and answers this one with an [`Event::FormAnswered`].
     pub(super) fn submit(&mut self, submission: Submission) {
-        self.cancel_submission();
+        self.form = None;
         let Some((context, request)) = self.request_of(&submission) else {
             let cause = "This step is out of date. Press r to check again.".to_owned();
             return self.update(Event::FormAnswered(submission, Box::new(FormResult::Failed(cause))));
@@ -139,7 +134,7 @@ impl Dashboard {
         context.settings.policy = self.context.settings.policy.clone();
         context.settings.state_dir.clone_from(&self.context.settings.state_dir);
         match step.request {
-            Request::Recover(recovery) => (context, Request::Recover(recovery.preferring(self.state.view.hand_over.0))),
+            Request::Recover(recovery) => (context, Request::Recover(recovery.preferring(self.state.view.hand_over))),
             other => (context, other),
         }
     }
@@ -173,7 +168,7 @@ impl Dashboard {
     pub(super) fn leave_unusable_state_dir(&mut self) {
         if let Some((context, kept)) = with_spare_dir(&self.context) {
             self.context = Arc::new(context);
-            self.tell(NoticeLevel::Warn, format!("The state dir is full or read-only. This session keeps {kept}."));
+            self.notify(NoticeLevel::Warn, format!("The state dir is full or read-only. This session keeps {kept}."));
         }
     }
 
@@ -188,7 +183,7 @@ impl Dashboard {
     }
 
     fn inspect_for_scan(&mut self, purpose: ScanPurpose) {
-        let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
+        let Some(candidate) = self.candidate().cloned() else {
             return self.update(Event::PlanFailed(NO_BROKER.to_owned()));
         };
         if self.requested.replace(purpose).is_none() {
@@ -253,7 +248,7 @@ impl Dashboard {
                 let task = WorkerHandle::default();
                 let stop = Arc::clone(&task.0);
                 self.reading = Some(task);
-                spawn_event(&self.messages, move || {
+                self.messages.spawn_event(move || {
                     let window = open().map(|records| records.window(&anchor, grain, &stop).map(Arc::new));
                     Event::Answered(QueryAnswer::Records(id, window.map_err(|error| error_text(&error))))
                 });
@@ -266,12 +261,11 @@ impl Dashboard {
                 let dirs = self.state.world.logs.dirs.iter();
                 let log_dirs: Vec<_> = dirs.map(|dir| dir.path.clone()).collect();
                 let open = self.opener(partition);
-                spawn_event(&self.messages, move || {
-                    let (level, text) = match open().and_then(|records| records.export(from, &file, &log_dirs)) {
-                        Ok(text) => (NoticeLevel::Note, text),
-                        Err(error) => (NoticeLevel::Error, error_text(&error)),
-                    };
-                    Event::Notice { level, text }
+                self.messages.spawn(move |messages| {
+                    match open().and_then(|records| records.export(from, &file, &log_dirs)) {
+                        Ok(text) => messages.notify(NoticeLevel::Note, text),
+                        Err(error) => messages.notify(NoticeLevel::Error, error_text(&error)),
+                    }
                 });
             }
             Query::OfferService(id, action) => self.offer_service(id, action),
@@ -284,7 +278,7 @@ impl Dashboard {
 
     fn opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
         let context = Arc::clone(&self.context);
-        let is_stopped = self.host.as_ref().is_some_and(|host| host.broker_state.is_down());
+        let is_stopped = self.is_broker_down();
         move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
     }
 
@@ -298,17 +292,15 @@ impl Dashboard {
         let stop = Arc::clone(&task.0);
         self.key_reading = Some(task);
         let context = Arc::clone(&self.context);
-        let listener = self.messages.clone();
-        spawn_event(&self.messages, move || {
+        self.messages.spawn(move |messages| {
             let shown = AtomicU64::new(0);
             let show = |percent| {
                 if shown.swap(percent, Ordering::Relaxed) != percent {
-                    // Sending fails only after the dashboard has closed.
-                    let _ = listener.send(Message::Event(Event::Answered(QueryAnswer::KeysProgress { id, percent })));
+                    messages.emit(Event::Answered(QueryAnswer::KeysProgress { id, percent }));
                 }
             };
             let keys = KeyReader::new(&context, is_stopped, stop).read(&log, &show);
-            Event::Answered(QueryAnswer::Keys(id, keys.map_err(|error| error.to_string())))
+            messages.emit(Event::Answered(QueryAnswer::Keys(id, keys.map_err(|error| error.to_string()))));
         });
     }
 
@@ -317,13 +309,9 @@ impl Dashboard {
             return;
         };
         let context = with_current_time(&self.context);
-        spawn_event(&self.messages, move || {
-            let (mut commits, _) = commits_within(
-                &context,
-                &opened.for_pane(&context),
-                std::slice::from_ref(&partition),
-                CommitReach::All,
-            );
+        self.messages.spawn_event(move || {
+            let host = opened.for_pane(&context);
+            let (mut commits, _) = commits_within(&context, &host, std::slice::from_ref(&partition), CommitReach::All);
             let groups = commits.committed.remove(&partition).unwrap_or_default();
             Event::Answered(QueryAnswer::Commits(dir, groups))
         });
@@ -335,7 +323,7 @@ impl Dashboard {
             Some(host) => global_arguments(&naming_the_broker(&self.context, host)),
             None => global_arguments(&self.context),
         };
-        spawn_event(&self.messages, move || {
+        self.messages.spawn_event(move || {
             let mut command = Command::new("/proc/self/exe");
             command.args(options).args(["--color", "never"]).args(&report.arguments);
             let text = match command.stdin(Stdio::null()).output() {
@@ -361,7 +349,7 @@ impl Dashboard {
                 let Some(host) = self.host.as_ref().map(|host| host.at(&context, HostAccess::DASHBOARD)) else {
                     return;
                 };
-                let spared = self.state.route().spared.clone();
+                let spared = self.state.view.route.spared.clone();
                 self.spawn_route_event(move || {
                     RouteEvent::Previewed(outline_after_stop(&host, spared).map_err(|error| error_text(&error)))
                 });
@@ -397,12 +385,12 @@ impl Dashboard {
     }
 
     fn spawn_route_event(&self, make: impl FnOnce() -> RouteEvent + Send + 'static) {
-        spawn_event(&self.messages, move || Event::Route(make()));
+        self.messages.spawn_event(move || Event::Route(make()));
     }
 
     fn warn_about(&mut self, result: Option<Result<(), OpError>>, what: &str) {
         if let Some(Err(error)) = result {
-            self.tell(NoticeLevel::Warn, format!("{what} {}", error_text(&error)));
+            self.notify(NoticeLevel::Warn, format!("{what} {}", error_text(&error)));
         }
     }
 
@@ -428,15 +416,15 @@ impl Dashboard {
         self.spawn_route_event(move || work.run());
     }
 
-    fn run_dirs(&self) -> Vec<PathBuf> {
-        self.candidates.get(self.chosen).map_or_default(|candidate| candidate.broker.log_dirs.value.clone())
+    pub(super) fn configured_log_dirs(&self) -> Vec<PathBuf> {
+        self.candidate().map_or_default(|candidate| candidate.broker.log_dirs.value.clone())
     }
 
     /// Stores that a run is under way, or with `None` that it has ended. If the session has left a full state dir, the
     /// record goes to both, because the next dashboard looks in the first one.
     fn save_run(&self, record: Option<&RunRecord>) {
         let state_dirs = [&self.context, &self.first_context].map(state_dir_for_run);
-        let dirs = self.run_dirs();
+        let dirs = self.configured_log_dirs();
         for state_dir in state_dirs.into_iter().flatten().collect::<std::collections::BTreeSet<_>>() {
             let store = pending_limits::store_in(&state_dir);
             let saved = record.map_or_else(|| store.end_run(&dirs), |record| store.keep_run(&dirs, record));
@@ -448,14 +436,14 @@ impl Dashboard {
 
     /// Checks whether a run was left unfinished, or a limit waits. A running broker is then checked often.
     pub(super) fn has_route_left(&self, host: &Host) -> bool {
-        self.state.route().end.as_ref().is_some_and(|end| *end != RouteRunEnd::Finished)
+        self.state.view.route.end.as_ref().is_some_and(|end| *end != RouteRunEnd::Finished)
             || pending_limits::limits(&self.context, host).is_ok_and(|limits| !limits.is_empty())
     }
 
     /// Shows the run that an earlier dashboard has left unfinished.
     pub(super) fn find_run(&mut self) {
         let Some(state_dir) = self.context.settings.state_dir.as_ref().map(|dir| dir.value.clone()) else { return };
-        let record = pending_limits::store_in(&state_dir).run(&self.run_dirs());
+        let record = pending_limits::store_in(&state_dir).run(&self.configured_log_dirs());
         let Some(record) = record.filter(|record| now().0 - record.at < UNFINISHED_RUN_MS) else { return };
         self.update(Event::Route(RouteEvent::Found(record)));
     }
@@ -496,8 +484,8 @@ impl Dashboard {
         work: impl FnOnce(&Context, Result<Arc<Host>, OpError>) -> ServiceEvent + Send + 'static,
     ) {
         let context = with_current_time(&self.context);
-        let candidate = self.candidates.get(self.chosen).cloned();
-        spawn_event(&self.messages, move || {
+        let candidate = self.candidate().cloned();
+        self.messages.spawn_event(move || {
             let host = known.map_or_else(|| inspect_for_service(&context, candidate), Ok);
             Event::Service(work(&context, host))
         });

@@ -128,22 +128,16 @@ fn restore_on_panic() {
     });
 }
 
-/// An event from the terminal.
 #[derive(Debug)]
 pub(crate) enum TerminalInput {
     Key(KeyEvent),
     /// A button or the wheel of the mouse was used.
     Mouse(MouseEvent),
     Resized,
-    /// The terminal was disconnected.
     Gone,
 }
 
 /// Starts to read the terminal. Input waits in the channel until the loop takes it.
-///
-/// # Errors
-///
-/// A thread could not be started.
 pub(crate) fn spawn_input() -> io::Result<UnboundedReceiver<TerminalInput>> {
     let (sender, receiver) = unbounded_channel();
     let keys = sender.clone();
@@ -172,7 +166,6 @@ fn read_keys(to: &UnboundedSender<TerminalInput>) {
     }
 }
 
-/// Checks whether the terminal is gone.
 pub(crate) fn has_hung_up() -> bool {
     poll_hang_up(Some(&Timespec::default())) == Ok(true)
 }

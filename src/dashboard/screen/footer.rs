@@ -12,7 +12,6 @@ use crate::dashboard::kit::view::{KeyHint, NEXT_STEP, Prose, Theme, clickable_ke
 use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::verdict::HostVerdict;
 use crate::observe::server_log::StartupEnd;
-use crate::present::facts::BrokerRunState;
 
 /// The keys that follow those of the pane as far as they fit, most useful first.
 const GLOBAL: [KeyHint; 8] = [
@@ -78,15 +77,8 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
             Some(place) if HostVerdict::of(state).key == Some('R') => place.max(of_pane.len()),
             _ => of_pane.len(),
         };
-        optional.insert(
-            place,
-            match state.world.broker_state() {
-                Some(BrokerRunState::Down) if last_stop.is_none_or(|stop| !stop.series.is_restarting) => {
-                    KeyHint::new("B", "Start")
-                }
-                _ => KeyHint::new("H", "Stop"),
-            },
-        );
+        let is_stopped = state.world.is_broker_down() && last_stop.is_none_or(|stop| !stop.series.is_restarting);
+        optional.insert(place, if is_stopped { KeyHint::new("B", "Start") } else { KeyHint::new("H", "Stop") });
     }
     if has_logged_failure(state) && state.view.pane != PaneId::KafkaLog {
         optional.insert(0, KeyHint::new("8", "Kafka's error"));
@@ -118,7 +110,7 @@ fn can_apply(state: &State, key: &str) -> bool {
     let pane = state.view.pane;
     let is_live = state.setup.subject == ScreenSource::Host;
     let is_host = is_live && world.broker.is_some();
-    let is_stopped = is_host && world.broker_state() == Some(&BrokerRunState::Down);
+    let is_stopped = is_host && world.is_broker_down();
     let advice = world.logs.advice();
     match key {
         "R" => {
@@ -146,7 +138,7 @@ fn has_logged_failure(state: &State) -> bool {
     if !world.logs.has_check() || last_stop.is_some_and(|stop| stop.is_cause_gone) {
         return false;
     }
-    let is_down = world.broker_state() == Some(&BrokerRunState::Down);
+    let is_down = world.is_broker_down();
     let has_died =
         world.startup.as_ref().is_some_and(|startup| matches!(startup.report.end, Some(StartupEnd::Died { .. })));
     has_died || (is_down || world.logs.crash_loop().is_some()) && last_stop.is_some_and(|stop| stop.is_error)

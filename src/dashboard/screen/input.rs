@@ -165,7 +165,6 @@ impl Drawn {
     }
 }
 
-/// Returns the action of a key in a dialog.
 fn dialog_key(overlay: &Overlay, state: &State, key: KeyEvent) -> Option<Action> {
     if keymap::is_interrupt(key) {
         return Some(Action::Quit);

@@ -12,16 +12,13 @@ use crate::present::deleted::SAVE_KEY;
 use crate::present::service::ServiceAction;
 use crate::terms::broker_login::LOGIN_KEY;
 
-/// The effect of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum KeyEffect {
-    /// The key asks for this action.
     Act(Action),
     /// The key moves the cursor by this many pages.
     Page(isize),
 }
 
-/// A key and its meaning.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Binding {
     pub keys: &'static [KeyCode],

@@ -49,12 +49,9 @@ use crate::present::text::capitalized;
 const MIN_WIDTH: u16 = 40;
 const MIN_HEIGHT: u16 = 10;
 
-/// The appearance of the screen.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Appearance {
-    /// The colors.
     pub theme: Theme,
-    /// The characters that may be used.
     pub charset: Charset,
     /// Whether log lines begin with their time.
     pub log_times: bool,
@@ -68,7 +65,6 @@ pub enum Charset {
     Ascii,
 }
 
-/// The whole screen.
 #[derive(Debug)]
 pub struct Root {
     appearance: Appearance,
@@ -86,21 +82,20 @@ pub struct Root {
 }
 
 impl Root {
-    /// Returns the screen with its panes.
-    pub fn new(look: Appearance) -> Self {
+    pub fn new(appearance: Appearance) -> Self {
         Self {
-            overview: OverviewPane::new(look.log_times),
+            overview: OverviewPane::new(appearance.log_times),
             recovery: RecoveryPane::default(),
             mirror: MirrorPane::default(),
             segments: SegmentsPane::default(),
             volumes: VolumesPane::default(),
             cluster_volumes: ClusterVolumesPane::default(),
             replicas: ReplicasPane::default(),
-            log: LogPane::new(look.log_times),
+            log: LogPane::new(appearance.log_times),
             kafka_log: KafkaLogPane::default(),
             viewer: ViewerPane::default(),
             drawn: RefCell::default(),
-            appearance: look,
+            appearance,
         }
     }
 
@@ -173,7 +168,10 @@ impl Root {
         // A dialog may use the rows that the banner leaves empty.
         let below_banner = Rect { y: verdict_area.y + verdict.height(width).min(verdict_height), ..tabs };
         let screen = (below_banner.union(pane), verdict_area.union(pane));
-        for overlay in &state.view.overlays {
+        // A dialog takes the place of those below it. Only the command line leaves one visible.
+        let overlays = &state.view.overlays;
+        let first_shown = overlays.iter().rposition(|overlay| !matches!(overlay, Overlay::Command(_)));
+        for overlay in overlays.iter().skip(first_shown.unwrap_or(0)) {
             // Only the dialog on top takes input.
             drawn::note(|drawn| *drawn = Drawn::default());
             render_dialog(overlay, state, &theme, &bindings, screen, buf);
@@ -230,9 +228,6 @@ fn render_dialog(
     (screen, tall): (Rect, Rect),
     buf: &mut Buffer,
 ) {
-    if is_covered(overlay, state) {
-        return;
-    }
     let dialog = match overlay {
         Overlay::FreeSpace(dialog) => {
             return free_space::view::render(dialog, state, theme, (screen, tall), buf);
@@ -243,7 +238,7 @@ fn render_dialog(
         Overlay::Command(line) => command::view::command(line, theme),
         Overlay::Filter { input, .. } => command::view::filter(input, state, theme),
         Overlay::Acts { items, cursor, refused } => {
-            menu::actions((items, *cursor), refused.as_deref(), state, theme, screen)
+            menu::actions(items, *cursor, refused.as_deref(), state, theme, screen)
         }
         Overlay::Kept { items, cursor, refused } => {
             let mut dialog = undo::applied_plans(items, *cursor, state, theme, screen);
@@ -272,38 +267,30 @@ fn render_dialog(
     }
 }
 
-/// Checks whether a later dialog takes the place of this one. The command line leaves the dialog below it visible.
-fn is_covered(overlay: &Overlay, state: &State) -> bool {
-    let later = state.view.overlays.iter().rev();
-    let mut later = later.take_while(|other| !std::ptr::eq(*other, overlay));
-    later.any(|other| !matches!(other, Overlay::Command(_)))
-}
-
 fn quit_dialog(state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Quit krescue?", 72);
-    let (text, keys): (_, &[_]) = match state.world.busy().map(|work| &work.kind) {
+    let (text, keys) = match state.world.busy().map(|work| &work.kind) {
         Some(WorkKind::Apply { job, .. }) => (
             format!(
                 "Job {job} is applying a plan. It can continue without the dashboard, and krescue shows it again at \
                  the next start."
             ),
-            &const {
-                [KeyHint::new("y", "Leave it running and quit"), KeyHint::new("t", "Stop it after this step and quit")]
-            },
+            vec![KeyHint::new("y", "Leave it running and quit"), KeyHint::new("t", "Stop it after this step and quit")],
         ),
         Some(_) => (
             "A scan is running. It changes nothing, but its results are lost if you quit.".to_owned(),
-            &const { [KeyHint::new("y", "End the scan and quit")] },
+            vec![KeyHint::new("y", "End the scan and quit")],
         ),
         None if state.route_run().is_some() => (
             "The run of the route ends with this dashboard. The next one shows where it stands, and can continue."
                 .to_owned(),
-            &const { [KeyHint::new("y", "Quit")] },
+            vec![KeyHint::new("y", "Quit")],
         ),
-        None => ("The work has finished.".to_owned(), &const { [KeyHint::new("q", "Quit")] }),
+        None => ("The work has finished.".to_owned(), vec![KeyHint::new("q", "Quit")]),
     };
     dialog.body.text(text, theme.text);
-    dialog.keys = [keys, &[KeyHint::new("Esc", "Stay")]].concat();
+    dialog.keys = keys;
+    dialog.keys.push(KeyHint::new("Esc", "Stay"));
     dialog
 }
 
@@ -332,8 +319,7 @@ fn brokers_dialog(choices: &[BrokerChoice], cursor: usize, theme: &Theme) -> Dia
         let dirs = choice.log_dirs.iter().map(|dir| dir.display().to_string());
         let dirs = dirs.collect::<Vec<_>>().join(", ");
         let facts = format!("Found through {}. Log dirs: {dirs}", choice.source);
-        let facts = Span::styled(facts, theme.text);
-        dialog.body.hanging(vec![Span::raw("    ")], vec![facts]);
+        dialog.body.hanging(vec![Span::raw("    ")], vec![Span::styled(facts, theme.text)]);
         if index == cursor {
             dialog.keep_visible = Some(dialog.body.len() - 1);
         }

@@ -88,7 +88,3 @@ impl PlanFacts {
         self.gate.as_ref()?.as_ref().err()
     }
 }
-
-/// The repair options of the damaged partitions.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RepairChoices(pub(crate) Vec<PartitionRepairs>);

@@ -2,7 +2,6 @@
 
 use crate::terms::Timestamp;
 
-/// A phase of one process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lifecycle {
     /// The id that the lock of the log dirs shows.

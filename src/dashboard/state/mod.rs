@@ -23,10 +23,9 @@ use self::view::View;
 use self::world::World;
 use crate::check::health::startup::Hazard;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::forms::route::state::{ActiveRun, RouteView};
+use crate::dashboard::forms::route::state::ActiveRun;
 use crate::plan::AdminAction;
 use crate::present::admin::freeing::Freeing;
-use crate::present::facts::BrokerRunState;
 use crate::terms::Timestamp;
 
 /// The settings with which a session starts.
@@ -38,25 +37,20 @@ pub struct Setup {
     pub forbidden: Option<String>,
     /// Whether the session starts in write mode.
     pub armed: bool,
-    /// The time at which the session starts.
     pub now: Timestamp,
     /// Whether the screen shows a host or a recording.
     pub subject: ScreenSource,
 }
 
-/// The source of the facts on screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ScreenSource {
-    /// The screen shows the current state of a host.
     Host,
-    /// The screen replays a recording.
     Recording,
 }
 
 /// A snapshot that the screen shows while it is frozen.
 #[derive(Debug, Clone)]
 pub struct Frozen {
-    /// The facts at the time of the freeze.
     pub world: World,
     pub since: Timestamp,
 }
@@ -64,22 +58,17 @@ pub struct Frozen {
 /// Everything that a screen is drawn from.
 #[derive(Debug, Clone)]
 pub struct State {
-    /// The settings with which the session started.
     pub setup: Setup,
     /// The current time, as of the last event.
     pub now: Timestamp,
-    /// The write mode of the session.
     pub session: Session,
-    /// The current facts.
     pub world: World,
     /// The snapshot, while the screen is frozen.
     pub frozen: Option<Box<Frozen>>,
-    /// What the user has selected, opened and filtered.
     pub view: View,
 }
 
 impl State {
-    /// Returns the state of a new session, which has no facts yet.
     pub fn new(setup: Setup) -> Self {
         let mut session = Session::new(setup.forbidden.clone());
         if setup.armed && session.arm(setup.now).is_err() {
@@ -128,7 +117,7 @@ impl State {
         let has_mirror = self.view.pane == PaneId::Mirror
             || self.view.mirror.reading
             || self.world.mirror.is_some()
-            || self.world.logs.has_mirror_topic();
+            || self.world.logs.has_mirror_topic;
         let has_tab = |pane: &PaneId| match pane {
             PaneId::Mirror => has_mirror,
             PaneId::KafkaLog => self.has_kafka_log_tab(),
@@ -148,14 +137,14 @@ impl State {
         self.shown().logs.row(open.or(self.view.table.selected())?)
     }
 
-    pub(crate) fn route(&self) -> &RouteView {
-        &self.view.route
-    }
-
     /// Returns the *run*, in which krescue takes all confirmed steps to a serving broker by itself. A run that only
     /// waits to send retention limits does not count.
     pub(crate) fn route_run(&self) -> Option<&ActiveRun> {
-        self.route().run.as_ref().filter(|active| !active.is_for_limits)
+        self.view.route.run.as_ref().filter(|active| !active.is_for_limits)
+    }
+
+    pub(crate) fn can_start_and_stop(&self) -> bool {
+        self.view.has_service && self.session.forbidden().is_none()
     }
 
     /// Checks whether krescue has set a quota for all producers, and has not lifted it.
@@ -176,16 +165,16 @@ impl State {
     pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
         let world = &self.world;
         let logs = &self.world.logs;
-        if !matches!(world.broker_state(), Some(BrokerRunState::Running { .. })) {
+        if !world.is_broker_running() {
             return None;
         }
         let check = logs.startup_check()?;
         if let Some(startup) = world.is_starting() {
-            return if logs.is_after_own_stop(startup.seen) { check.hazard_at(&startup.report) } else { None };
+            return if logs.loop_watch.is_after_own_stop(startup.seen) { check.hazard_at(&startup.report) } else { None };
         }
-        let LifecyclePhase::Launching(at) = logs.lifecycle()?.phase else { return None };
+        let LifecyclePhase::Launching(at) = logs.check.lifecycle?.phase else { return None };
         let has_begun = world.startup.as_ref().is_some_and(|startup| startup.seen >= at);
-        if !has_begun && logs.is_after_own_stop(at) { check.hazards.first() } else { None }
+        if !has_begun && logs.loop_watch.is_after_own_stop(at) { check.hazards.first() } else { None }
     }
 
     /// Checks whether the broker must be stopped before any repair: it is in a crash loop, or its startup does harm.

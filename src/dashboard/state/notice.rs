@@ -5,7 +5,6 @@ use crate::terms::Timestamp;
 /// The level of a notice or a log line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NoticeLevel {
-    /// The message is informational.
     Note,
     /// Something was refused or did not work.
     Warn,
@@ -19,7 +18,6 @@ pub(crate) const NOTICE_MS: i64 = 8_000;
 /// A message that is shown for a few seconds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FooterNotice {
-    /// The severity.
     pub level: NoticeLevel,
     pub text: String,
     pub at: Timestamp,

@@ -6,34 +6,23 @@ use crate::terms::broker_login::LoginOffer;
 /// Write mode ends after this many milliseconds without a key.
 pub(crate) const ARMED_IDLE_MS: i64 = 10 * 60 * 1000;
 
-/// Whether changes are enabled.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Mode {
-    /// The session is read-only.
-    ReadOnly,
-    /// Write mode: a confirmed plan is applied.
-    Armed {
-        /// When a key was last pressed.
-        last_key: Timestamp,
-    },
-}
-
 /// The session's permission to change anything.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Session {
-    mode: Mode,
+    /// When a key was last pressed in write mode; `None` while the session is read-only.
+    last_key: Option<Timestamp>,
     forbidden: Option<String>,
 }
 
 impl Session {
     /// Returns a read-only session. `forbidden` is the reason why write mode can never be enabled.
     pub fn new(forbidden: Option<String>) -> Self {
-        Self { mode: Mode::ReadOnly, forbidden }
+        Self { last_key: None, forbidden }
     }
 
     /// Checks whether write mode is enabled.
     pub(crate) fn is_armed(&self) -> bool {
-        matches!(self.mode, Mode::Armed { .. })
+        self.last_key.is_some()
     }
 
     /// Returns why write mode can never be enabled.
@@ -46,7 +35,7 @@ impl Session {
         if let Some(refusal) = self.refusal() {
             return Err(refusal);
         }
-        self.mode = Mode::Armed { last_key: now };
+        self.last_key = Some(now);
         Ok(())
     }
 
@@ -58,7 +47,7 @@ impl Session {
 
     /// Ends write mode.
     pub(crate) fn disarm(&mut self) {
-        self.mode = Mode::ReadOnly;
+        self.last_key = None;
     }
 
     /// Makes the session read-only until the program ends.
@@ -67,22 +56,15 @@ impl Session {
         self.forbidden.get_or_insert_with(|| why.into());
     }
 
-    /// Notes that a key was pressed.
     pub fn on_key(&mut self, now: Timestamp) {
-        if let Mode::Armed { last_key } = &mut self.mode {
+        if let Some(last_key) = &mut self.last_key {
             *last_key = now;
         }
     }
 
     /// Ends write mode if the session is idle, and returns whether it did.
     pub(crate) fn on_tick(&mut self, now: Timestamp) -> bool {
-        match self.mode {
-            Mode::Armed { last_key } if now.0.saturating_sub(last_key.0) >= ARMED_IDLE_MS => {
-                self.disarm();
-                true
-            }
-            _ => false,
-        }
+        self.last_key.take_if(|last_key| now.0.saturating_sub(last_key.0) >= ARMED_IDLE_MS).is_some()
     }
 }
 
@@ -122,7 +104,7 @@ mod tests {
         session.on_key(Timestamp(ARMED_IDLE_MS - 1));
         assert!(!session.on_tick(Timestamp(ARMED_IDLE_MS)));
         assert!(session.on_tick(Timestamp(2 * ARMED_IDLE_MS)));
-        assert_eq!(session.mode, Mode::ReadOnly);
+        assert!(!session.is_armed());
     }
 
     #[test]

@@ -7,7 +7,7 @@ use crate::check::health::startup::count_losses;
 use crate::engine::LogState;
 use crate::log::Severity;
 use crate::observe::server_log::{LoggedProblem, StartupEnd, StartupPhase};
-use crate::observe::{DirReport as BootDir, StartupHistory, StartupReport, WorkReport};
+use crate::observe::{DirReport, StartupHistory, StartupReport, WorkReport};
 use crate::present::startup::progress::TroubleText;
 use crate::terms::Timestamp;
 
@@ -37,25 +37,21 @@ pub struct OneTimeEvents {
 /// Something that went wrong during a startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StartupProblem {
-    /// The partition, if it is known.
     pub log: Option<LogId>,
     pub severity: Severity,
     /// The text that describes the problem to the user.
-    pub told: TroubleText,
+    pub description: TroubleText,
 }
 
 impl WatchedStartup {
-    /// Checks whether the startup is still in progress.
     pub(crate) fn goes_on(&self) -> bool {
         self.report.end.is_none()
     }
 
-    /// Checks whether partitions remain to be loaded.
     pub(crate) fn has_logs_to_load(&self) -> bool {
         self.goes_on() && self.report.phase <= StartupPhase::Loading
     }
 
-    /// Checks whether the broker came up.
     pub(crate) fn is_up(&self) -> bool {
         self.report.end == Some(StartupEnd::Up)
     }
@@ -71,17 +67,16 @@ impl WatchedStartup {
     }
 
     /// Returns the kill risk, the crash loop and the advice.
-    pub(crate) fn foresight(&self, reads: crash_loop::OfflineReads) -> StartupForecast {
+    pub(crate) fn forecast(&self, reads: crash_loop::OfflineReads) -> StartupForecast {
         crash_loop::forecast_report(&self.report, &self.history, reads)
     }
 
-    /// Returns the report of a log dir.
-    pub fn dir(&self, row: &DirRow) -> Option<&BootDir> {
+    pub fn dir(&self, row: &DirRow) -> Option<&DirReport> {
         self.report.dirs.iter().find(|dir| is_same(row, &dir.path))
     }
 
     /// Returns the partitions that Kafka's recovery threads are working on, with their log dirs.
-    pub(crate) fn works(&self) -> impl Iterator<Item = (&BootDir, &WorkReport)> {
+    pub(crate) fn works(&self) -> impl Iterator<Item = (&DirReport, &WorkReport)> {
         let works = self.report.works.iter();
         works.filter_map(|work| Some((self.report.dirs.get(work.dir)?, work)))
     }
@@ -104,10 +99,7 @@ impl Logs {
 
     /// Ends the loading phase. Kafka does not report every partition that it loads, so the rest are done too.
     pub(crate) fn on_logs_loaded(&mut self, report: &StartupReport) -> bool {
-        let is_offline = |row: &DirRow| {
-            let mut dirs = report.dirs.iter();
-            dirs.any(|dir| dir.offline && is_same(row, &dir.path))
-        };
+        let is_offline = |row: &DirRow| report.dirs.iter().any(|dir| dir.offline && is_same(row, &dir.path));
         let offline: Vec<bool> = self.dirs.iter().map(is_offline).collect();
         let mut has_changed = false;
         for row in self.rows_mut().filter(|row| row.startup.is_some()) {

@@ -23,20 +23,6 @@ use crate::dashboard::panes::volumes::state::VolumesView;
 use crate::plan::HandOver;
 use crate::terms::Timestamp;
 
-/// How the next plan leaves the log dirs after recovery.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct HandOverChoice(pub HandOver);
-
-impl HandOverChoice {
-    /// Returns the choice for a plan of only some partitions, which must not mark a clean shutdown.
-    pub(crate) fn unless_clean(self) -> HandOver {
-        match self.0 {
-            HandOver::Clean => HandOver::Verify,
-            other => other,
-        }
-    }
-}
-
 /// What happens when the running work ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Pending {
@@ -45,7 +31,6 @@ pub enum Pending {
     ShowPlan,
     /// The plans that can be undone are shown.
     ShowKept,
-    /// The program ends.
     Quit,
 }
 
@@ -68,10 +53,9 @@ pub struct View {
     pub mirror: MirrorView,
     pub notice: Option<FooterNotice>,
     /// How the next plan leaves the log dirs after recovery.
-    pub hand_over: HandOverChoice,
+    pub hand_over: HandOver,
     /// What happens when the running work ends.
     pub pending: Pending,
-    /// The pane that has the focus on the overview.
     pub focus: Focus,
     /// A suggestion of what to try, shown while there is no notice.
     pub hint: Option<String>,
@@ -85,7 +69,6 @@ pub struct View {
     pub(crate) kafka_log: Option<KafkaLogView>,
     /// The id of the viewer's newest read.
     pub(crate) last_read: u64,
-    /// Whether the mouse is left to the terminal.
     pub(crate) is_mouse_off: bool,
     /// The report commands, such as `groups`, that the operator should run after a plan has deleted records.
     pub(crate) due_reports: BTreeSet<&'static str>,
@@ -98,6 +81,11 @@ pub struct View {
 }
 
 impl View {
+    /// Returns the hand-over for a plan of only some partitions, which must not mark a clean shutdown.
+    pub(crate) fn partial_hand_over(&self) -> HandOver {
+        if self.hand_over == HandOver::Clean { HandOver::Verify } else { self.hand_over }
+    }
+
     /// Returns the dialog that takes the keys.
     pub(crate) fn top(&self) -> Option<&Overlay> {
         self.overlays.last()

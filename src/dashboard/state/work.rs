@@ -10,7 +10,6 @@ const WINDOW_MS: i64 = 10_000;
 /// Milliseconds before the first rate is worth showing.
 const FIRST_RATE_MS: i64 = 1_000;
 
-/// The kind of a scan or job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WorkKind {
     /// Batches are read, nothing is changed.
@@ -33,7 +32,6 @@ struct WorkSample {
     at: Timestamp,
     /// Bytes read, by log dir.
     bytes: Vec<u64>,
-    /// Steps done.
     steps: u64,
 }
 
@@ -43,7 +41,6 @@ pub struct RunningWork {
     pub kind: WorkKind,
     /// When it began, or was first seen.
     pub started: Timestamp,
-    /// Its newest counters.
     pub progress: Progress,
     pub at: Timestamp,
     pub stopping: bool,
@@ -55,7 +52,6 @@ pub struct RunningWork {
 }
 
 impl RunningWork {
-    /// Returns work that has just begun.
     pub fn new(kind: WorkKind, started: Timestamp) -> Self {
         Self {
             kind,
@@ -69,7 +65,6 @@ impl RunningWork {
         }
     }
 
-    /// Checks whether it is still running.
     pub(crate) fn runs(&self) -> bool {
         self.outcome.is_none()
     }

@@ -5,31 +5,29 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::logs::Logs;
-use super::logs::row::PartitionRow;
 use super::startup::WatchedStartup;
 use super::work::RunningWork;
 use crate::check::health::facts::ClusterHealth;
-use crate::dashboard::forms::plan::state::{ActiveChanges, AdminWork, TemporaryChange};
+use crate::dashboard::forms::plan::state::{ActiveChanges, TemporaryChange};
 use crate::dashboard::panes::replicas::state::ClusterView;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::volumes;
 use crate::engine::JobOutcome;
 use crate::observe::StartupHistory;
-use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::plan::{HandOver, PlanKind, RecoveryPlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::{BrokerChoice, BrokerFacts, BrokerRunState};
 use crate::present::mirror::MirrorRead;
-use crate::present::offline::has_work;
 use crate::present::offline::request::Request;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
 /// A plan that was made and stored.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ShownPlan {
     pub plan: Arc<RecoveryPlan>,
-    /// The totals of the plan.
     pub sum: PlanSummary,
     pub hash: String,
     /// The request that is repeated with another hand-over or Kafka version, unless a form has submitted the plan.
@@ -38,33 +36,22 @@ pub struct ShownPlan {
     /// Why the plan is not stored, so that it cannot be applied.
     pub unstored: Option<String>,
     /// Whether a process used the log dirs during the scan. Such a plan cannot be applied.
-    pub beside: ActivityDuringRead,
+    pub was_in_use: bool,
     /// Whether the plan was applied. It cannot be applied twice.
     pub applied: bool,
 }
 
-/// Whether a running broker used the log dirs while they were read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ActivityDuringRead {
-    /// No process used the log dirs.
-    Nobody,
-    /// A broker used the log dirs, or may have.
-    LiveBroker,
-}
-
 impl ShownPlan {
+    /// Returns a stored plan that was made while no process used the log dirs.
+    pub(crate) fn new(plan: Arc<RecoveryPlan>, hash: String, request: Request, made: Timestamp) -> Self {
+        let sum = PlanSummary::of(&plan);
+        Self { plan, sum, hash, request, made, unstored: None, was_in_use: false, applied: false }
+    }
+
     /// Returns a plan that is applied without a dialog of its own.
     pub(crate) fn applied(plan: Arc<RecoveryPlan>, hash: String, at: Timestamp) -> Self {
-        Self {
-            request: plan.undoes.clone().map_or_else(|| Request::recovery(plan.hand_over), Request::Undo),
-            sum: PlanSummary::of(&plan),
-            plan,
-            hash,
-            unstored: None,
-            beside: ActivityDuringRead::Nobody,
-            made: at,
-            applied: true,
-        }
+        let request = plan.undoes.clone().map_or_else(|| Request::recovery(plan.hand_over), Request::Undo);
+        Self { applied: true, ..Self::new(plan, hash, request, at) }
     }
 
     /// Returns the hand-over that the `A` key switches to. Only a recovery of the whole broker can mark a clean
@@ -80,11 +67,6 @@ impl ShownPlan {
             HandOver::Verify | HandOver::Clean => HandOver::None,
             HandOver::None => HandOver::Verify,
         }
-    }
-
-    /// Checks whether applying the plan would change nothing.
-    pub(crate) fn changes_nothing(&self) -> bool {
-        !has_work(&self.plan)
     }
 }
 
@@ -108,8 +90,6 @@ pub struct KilledJob {
     pub job: String,
     /// The kind of the job's plan; `None` if the plan is no longer stored.
     pub act: Option<PlanKind>,
-    /// The hash of its plan.
-    pub plan: String,
     /// The hash of the plan that the job was undoing.
     pub undoes: Option<String>,
     /// When krescue noticed that the process was gone.
@@ -120,13 +100,10 @@ pub struct KilledJob {
 #[derive(Debug, Clone, Default)]
 pub struct World {
     pub choices: Vec<BrokerChoice>,
-    /// The broker that the dashboard shows.
     pub broker: Option<BrokerFacts>,
-    /// The broker's log dirs and partitions.
     pub logs: Logs,
     /// When the log dirs were last listed.
     pub listed: Option<Timestamp>,
-    /// The error if the last listing failed.
     pub list_error: Option<String>,
     /// The newest plan.
     pub plan: Option<ShownPlan>,
@@ -136,17 +113,15 @@ pub struct World {
     pub ended: Option<FinishedJob>,
     /// The job that was killed before this session, if nothing newer ran on these log dirs.
     pub killed: Option<KilledJob>,
-    /// The facts for the Segments pane.
     pub retention: Option<Arc<RetentionFacts>>,
-    /// The volumes that hold the log dirs.
     pub volumes: Option<Arc<VolumesFacts>>,
     /// The startup that is being watched, or the last one.
     pub startup: Option<WatchedStartup>,
     /// The startup history, as read when the broker was last found stopped.
     pub past_startups: Option<StartupHistory>,
     pub cluster: ClusterView,
-    /// The request to the cluster that is in progress.
-    pub admin_work: Option<AdminWork>,
+    /// The description of the request to the cluster that is in progress.
+    pub admin_work: Option<String>,
     pub(crate) changes: ActiveChanges,
     /// The live changes of this session that make Kafka delete segments, oldest first.
     pub freeing: Vec<Freeing>,
@@ -170,24 +145,31 @@ impl World {
         let history = self.past_startups.as_ref()?;
         let supervision = &history.supervision;
         let restarts = supervision.unit.as_ref().and_then(|unit| unit.restarts);
-        let tells = !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
-        (tells && matches!(self.broker_state(), Some(BrokerRunState::Down))).then_some(history)
+        let has_failed = !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
+        (has_failed && self.is_broker_down()).then_some(history)
     }
 
-    /// Returns whether the broker runs, as far as that is known.
     pub(crate) fn broker_state(&self) -> Option<&BrokerRunState> {
         self.broker.as_ref().map(|broker| &broker.broker_state)
+    }
+
+    pub(crate) fn is_broker_down(&self) -> bool {
+        self.broker_state() == Some(&BrokerRunState::Down)
+    }
+
+    pub(crate) fn is_broker_running(&self) -> bool {
+        matches!(self.broker_state(), Some(BrokerRunState::Running { .. }))
+    }
+
+    /// Checks whether a broker is open, and is not known to be stopped.
+    pub(crate) fn may_be_running(&self) -> bool {
+        self.broker.is_some() && !self.is_broker_down()
     }
 
     /// Checks whether the running broker has taken a log dir offline.
     pub(crate) fn is_offline(&self, dir: &std::path::Path) -> bool {
         let row = (self.volumes.as_ref()).and_then(|facts| volumes::state::row_of(&facts.report, dir));
         row.is_some_and(|row| row.state == crate::plan::volumes::LogDirState::Offline)
-    }
-
-    /// Returns the newest plan of a partition.
-    pub(crate) fn planned(&self, row: &PartitionRow) -> Option<&PartitionPlan> {
-        self.logs.planned(row)
     }
 
     /// Returns the startup that is in progress.
@@ -200,7 +182,6 @@ impl World {
         self.logs.sample.is_some() && self.is_starting().is_none() && !self.logs.node_kind.is_controller()
     }
 
-    /// Returns the work if it still runs.
     pub fn running(&self) -> Option<&RunningWork> {
         self.work.as_ref().filter(|work| work.runs())
     }
@@ -208,5 +189,10 @@ impl World {
     /// Returns the running scan or job that the operator asked for. The automatic check blocks nothing, so it does not count.
     pub(crate) fn busy(&self) -> Option<&RunningWork> {
         if self.logs.is_check_scanning() { None } else { self.running() }
+    }
+
+    /// Checks whether a scan, a job or a request to the cluster is under way, or a job is about to start.
+    pub(crate) fn has_requested_work(&self) -> bool {
+        self.busy().is_some() || self.logs.check.is_at_gate || self.admin_work.is_some()
     }
 }

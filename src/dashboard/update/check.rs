@@ -61,11 +61,11 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ef
             BrokerRunState::Running { .. } => "A process began to use the log dirs.",
             BrokerRunState::Unknown { .. } => "It is no longer known whether the broker is running.",
         };
-        effects.push(log(LogLineSource::Krescue, NoticeLevel::Warn, text.to_owned()));
+        effects.push(Effect::log(NoticeLevel::Warn, text));
     }
     state.world.broker = Some(broker);
     if is_down && state.world.logs.sample.take().is_some() {
-        state.world.logs.on_crash_costs(Vec::new());
+        state.world.logs.check.crash_costs.clear();
         state.view.volumes.is_sampled = false;
     }
 }
@@ -78,7 +78,7 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
     if is_first || world.health.differs_from(&before) {
         let verb = if is_first { "answers" } else { "changed" };
         let text = format!("The cluster {verb}: {}.", world.health.summary());
-        effects.push(log(LogLineSource::Krescue, NoticeLevel::Note, text));
+        effects.push(Effect::log(NoticeLevel::Note, text));
     }
 }
 
@@ -87,28 +87,28 @@ pub(super) fn on_diagnosed(state: &mut State, found: DiagnosisRun, effects: &mut
     let known = state.world.logs.diagnoses();
     for new in found.diagnoses.iter().filter(|new| known.iter().all(|old| old.step() != new.step())) {
         let level = if new.harm == Harm::Note { NoticeLevel::Note } else { NoticeLevel::Warn };
-        effects.push(log(LogLineSource::Krescue, level, format!("{} {}", new.reason, new.step_text())));
+        effects.push(Effect::log(level, format!("{} {}", new.reason, new.step_text())));
     }
-    state.world.logs.on_diagnosed(found);
+    state.world.logs.check.diagnosed = Some(found);
 }
 
 /// Logs the first of the polls that get no answer.
 pub(super) fn on_cluster_lost(state: &State, cause: &str, effects: &mut Effects) {
     if state.world.cluster.lost.is_none() {
         let text = format!("No answer from the cluster. {}", sentence(cause));
-        effects.push(log(LogLineSource::Krescue, NoticeLevel::Warn, text));
+        effects.push(Effect::log(NoticeLevel::Warn, text));
     }
 }
 
 /// Asking for a new check of a stopped broker dismisses its earlier startup failures.
 pub(super) fn on_action(state: &mut State, action: &Action) {
-    if matches!(action, Action::Refresh) && state.world.broker_state() == Some(&BrokerRunState::Down) {
-        state.world.logs.dismiss_failures(state.now);
+    if matches!(action, Action::Refresh) && state.world.is_broker_down() {
+        state.world.logs.check.failures_dismissed_at = Some(state.now);
     }
 }
 
 pub(super) fn on_recheck_due(state: &mut State) {
-    if state.frozen.is_none() && state.world.broker_state() == Some(&BrokerRunState::Down) {
+    if state.frozen.is_none() && state.world.is_broker_down() {
         let verdict = stopped::of_disk(state);
         state.world.logs.hold_verdict(verdict);
     }
@@ -138,14 +138,13 @@ pub(super) fn on_stopped(state: &mut State, effects: &mut Effects) {
     if state.world.logs.is_check_scanning() {
         state.world.logs.stop_check();
         finish_scan(state, JobOutcome::Stopped);
-        let text = "The check was stopped before its end.".to_owned();
-        effects.push(log(LogLineSource::Krescue, NoticeLevel::Note, text));
+        effects.push(Effect::log(NoticeLevel::Note, "The check was stopped before its end."));
     }
 }
 
 pub(super) fn on_failed(state: &mut State, cause: String, effects: &mut Effects) {
     let text = format!("The check failed. {}", sentence(&cause));
-    effects.push(log(LogLineSource::Krescue, NoticeLevel::Error, text));
+    effects.push(Effect::log(NoticeLevel::Error, text));
     state.world.logs.on_check_failed(cause.clone());
     finish_scan(state, JobOutcome::Failed { cause });
 }
@@ -158,7 +157,7 @@ pub(super) fn on_report(
     effects: &mut Effects,
 ) {
     if report.stage == Stage::Rules
-        && state.world.broker_state().is_none_or(|broker_state| *broker_state == BrokerRunState::Down)
+        && !state.world.may_be_running()
     {
         let problems = report.problems.iter().filter(|problem| StartupImpact::of(problem) != StartupImpact::Note);
         on_rules(state, problems.cloned().collect(), effects);
@@ -201,7 +200,7 @@ fn new_problems(before: &[Problem], problems: &[Problem]) -> Vec<Effect> {
         };
         let text = gist(&problem.finding);
         let place = place(problem).map_or_else(String::new, |place| format!("{place}: "));
-        Some(log(LogLineSource::Finding, level, format!("{place}{text}")))
+        Some(Effect::Log { target: LogLineSource::Finding, level, text: format!("{place}{text}") })
     })
     .collect()
 }
@@ -215,11 +214,7 @@ fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
         StartVerdict::SafeToStart => NoticeLevel::Note,
         StartVerdict::StartWithCare | StartVerdict::DoNotStart => NoticeLevel::Warn,
     };
-    log(LogLineSource::Krescue, level, text)
-}
-
-fn log(target: LogLineSource, level: NoticeLevel, text: String) -> Effect {
-    Effect::Log { target, level, text }
+    Effect::log(level, text)
 }
 
 /// Decides whether a crash loop has begun or ended. The screen shows the loop as one steady state, although the broker
@@ -228,8 +223,8 @@ pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
     if !state.world.logs.has_check() {
         return;
     }
-    if let Some(LifecyclePhase::Launching(at)) = state.world.logs.lifecycle().map(|lifecycle| lifecycle.phase) {
-        state.world.logs.on_launch(at);
+    if let Some(LifecyclePhase::Launching(at)) = state.world.logs.check.lifecycle.map(|lifecycle| lifecycle.phase) {
+        state.world.logs.loop_watch.on_launch(at);
     }
     let known = state.world.logs.crash_loop().cloned();
     let current = match (sign_of_loop(state), known.clone()) {
@@ -241,14 +236,16 @@ pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
     };
     let has_begun = known.is_none() && current.is_some();
     let has_ended = known.is_some() && current.is_none();
-    state.world.logs.set_crash_loop(current);
-    if has_ended && state.world.broker_state() != Some(&BrokerRunState::Down) {
-        state.world.logs.pause_crash_loop(known);
+    if current.is_some() {
+        state.world.logs.loop_watch.paused = None;
+    } else if has_ended && !state.world.is_broker_down() {
+        state.world.logs.loop_watch.paused = known;
     }
+    state.world.logs.loop_watch.current = current;
     if has_begun {
         // The notice of the last failure would repeat the verdict.
         state.view.notice.take_if(|notice| notice.level == NoticeLevel::Error);
-    } else if has_ended && state.world.broker_state() == Some(&BrokerRunState::Down) {
+    } else if has_ended && state.world.is_broker_down() {
         // The last check may have had no outline, because its step was the stop.
         if state.world.logs.advice().is_some_and(|advice| advice.outline.is_none()) {
             effects.push(Effect::Route(RouteTask::CheckAgain));
@@ -263,23 +260,23 @@ pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
 fn sign_of_loop(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
     let logs = &state.world.logs;
-    if let Some(advice) = logs.advice().filter(|advice| logs.is_after_own_stop(advice.at))
+    if let Some(advice) = logs.advice().filter(|advice| logs.loop_watch.is_after_own_stop(advice.at))
         && let StepKind::EndCrashLoop(stop) = &advice.step.kind
     {
         let cause = if logs.crash_loop().is_none() { stopped::cause_of_loop(state) } else { String::new() };
         let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
         return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: advice.at });
     }
-    let Some(startup) = world.is_starting().filter(|startup| logs.is_after_own_stop(startup.seen)) else {
+    let Some(startup) = world.is_starting().filter(|startup| logs.loop_watch.is_after_own_stop(startup.seen)) else {
         return quick_failures(state);
     };
-    if startup.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
+    if startup.history.failed.len().max(logs.loop_watch.failures) < MIN_FAILURES {
         return None;
     }
     // A startup may fail before its check has ended.
     let hazard = state.startup_hazard();
     let cause = match full_dir(state) {
-        Some(dir) if hazard.is_some() || logs.seen_failures() >= MIN_FAILURES => {
+        Some(dir) if hazard.is_some() || logs.loop_watch.failures >= MIN_FAILURES => {
             format!("Log dir {} is full.", dir_label(world, dir))
         }
         _ => hazard?.reason.clone(),
@@ -291,8 +288,8 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
 /// Returns the loop of startups that fail on a full volume so soon that none is seen in progress.
 fn quick_failures(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
-    let LifecyclePhase::Launching(at) = world.logs.lifecycle()?.phase else { return None };
-    if world.logs.seen_launches() <= MIN_FAILURES || state.now.0 - at.0 >= QUIET_MS {
+    let LifecyclePhase::Launching(at) = world.logs.check.lifecycle?.phase else { return None };
+    if world.logs.loop_watch.launches.len() <= MIN_FAILURES || state.now.0 - at.0 >= QUIET_MS {
         return None;
     }
     let cause = format!("Log dir {} is full.", dir_label(world, full_dir(state)?));
@@ -309,9 +306,9 @@ fn full_dir(state: &State) -> Option<&Path> {
 /// Returns the last loop if its broker has served for a moment, and is down again on a volume that is still full.
 fn resumed(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
-    let paused = world.logs.paused_crash_loop()?;
+    let paused = world.logs.loop_watch.paused.as_ref()?;
     let is_recent = state.now.0 - paused.seen_at.0 < PAUSE_MS;
-    if world.broker_state() != Some(&BrokerRunState::Down) || !is_recent || full_dir(state).is_none() {
+    if !world.is_broker_down() || !is_recent || full_dir(state).is_none() {
         return None;
     }
     Some(CrashLoop { seen_at: state.now, ..paused.clone() })
@@ -322,7 +319,7 @@ fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
     let world = &state.world;
     let logs = &state.world.logs;
     let is_quiet = state.now.0 - known.seen_at.0 >= QUIET_MS;
-    if world.broker_state() == Some(&BrokerRunState::Down) {
+    if world.is_broker_down() {
         let is_cured =
             known.is_forbidden && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
         let has_step = logs.advice().is_some();

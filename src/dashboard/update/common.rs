@@ -1,7 +1,7 @@
 //! The small changes of the state that many panes and forms make.
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::{Effect, Effects, LogLineSource};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::command;
 use crate::dashboard::forms::command::state::CommandInput;
 use crate::dashboard::forms::overlay::Overlay;
@@ -20,15 +20,13 @@ pub(super) fn shows_cluster(state: &State) -> bool {
 }
 
 pub(super) fn expire_notice(state: &mut State) {
-    let now = state.now;
-    let notice = &mut state.view.notice;
-    notice.take_if(|notice| now.0.saturating_sub(notice.at.0) > NOTICE_MS);
+    state.view.notice.take_if(|notice| state.now.0.saturating_sub(notice.at.0) > NOTICE_MS);
 }
 
 /// Shows a notice and writes it to the log.
 pub(crate) fn notify(state: &mut State, effects: &mut Effects, level: NoticeLevel, text: &str) {
     state.view.tell(level, text, state.now);
-    effects.push(Effect::Log { target: LogLineSource::Krescue, level, text: text.to_owned() });
+    effects.push(Effect::log(level, text));
 }
 
 pub(super) fn open_help(state: &mut State) {
@@ -45,8 +43,13 @@ pub(crate) fn save_screen(state: &mut State, effects: &mut Effects) {
 }
 
 pub(crate) fn open_command(state: &mut State) {
-    let candidates = command::parse::complete("", state);
-    let line = CommandInput { candidates, ..CommandInput::default() };
+    begin_command(state, String::new());
+}
+
+/// Opens the command line with the start of a command.
+pub(super) fn begin_command(state: &mut State, start: String) {
+    let candidates = command::parse::complete(&start, state);
+    let line = CommandInput { candidates, input: tui_input::Input::new(start), ..CommandInput::default() };
     state.view.overlays.push(Overlay::Command(line));
 }
 

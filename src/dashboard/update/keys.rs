@@ -15,6 +15,7 @@ use crate::dashboard::query::Query;
 use crate::dashboard::recording::known;
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::verdict::reporting::details;
 use crate::present::records::Grain;
@@ -167,12 +168,8 @@ fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
     // The partition that is open in the Recovery pane opens in the Segments pane too.
     if pane == PaneId::Segments && state.view.pane == PaneId::Recovery && state.view.detail.is_some() {
         let world = state.shown();
-        let key = state.selected_log().and_then(|row| {
-            let dir = world.logs.dir_of(row)?;
-            Some((dir.path.clone(), row.dir_name.clone()))
-        });
-        if let Some(key) = key {
-            state.view.segments.open(key);
+        if let Some(dir) = state.selected_log().and_then(|row| PartitionDir::of_row(&world.logs, row)) {
+            state.view.segments.open((dir.log_dir, dir.name));
         }
     }
     state.view.focus.set(pane);
@@ -207,7 +204,6 @@ fn enter(state: &mut State, effects: &mut Effects) {
             records::update::open_selected(state, effects);
         }
         PaneId::Volumes => volumes::update::enter(state, effects),
-        PaneId::Recovery if state.view.detail.is_none() => recovery::update::enter(state, effects),
         PaneId::Mirror => state.view.mirror.enter(),
         PaneId::Overview | PaneId::Recovery | PaneId::Replicas | PaneId::Log | PaneId::KafkaLog => {}
     }
@@ -233,7 +229,6 @@ fn back(state: &mut State) {
     }
 }
 
-/// Sorts the table of the pane in front.
 fn sort_table(state: &mut State, action: &Action) {
     let pane = state.view.pane;
     let table = &mut state.view.table;

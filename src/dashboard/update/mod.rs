@@ -23,7 +23,7 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::present::admin::ResultLine;
-use crate::present::facts::{BrokerChoice, BrokerRunState, LogDirOverview};
+use crate::present::facts::{BrokerChoice, LogDirOverview};
 use crate::terms::Timestamp;
 
 /// Applies one event to the state, and returns the effects that the event loop must run.
@@ -59,7 +59,10 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
             }
         }
         Event::Listed(listing) => on_listed(state, &listing, effects),
-        Event::ListFailed(cause) => list_failed(state, cause, effects),
+        Event::ListFailed(cause) => {
+            notify(state, effects, NoticeLevel::Error, &cause);
+            state.world.list_error = Some(cause);
+        }
         Event::Bytes { log, view } => on_bytes(state, log, view),
         Event::Retention(read) => segments::update::on_read(state, read, effects),
         Event::Volumes(read) => {
@@ -96,13 +99,11 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
         Event::Diagnosed(found) => check::on_diagnosed(state, found, effects),
         Event::Sampled(new) => sample::on_sample(state, new),
         Event::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
-        Event::StartupChecked(check) => state.world.logs.on_startup_checked(check),
+        Event::StartupChecked(check) => state.world.logs.check.startup = Some(check),
         Event::ProjectionBegun => volumes::update::on_walk_begun(state),
         Event::VolumesPast(past) => volumes::update::on_past(state, past),
         Event::Pressures(all) => state.view.volumes.loads.on_walked(&all),
-        Event::RowClicked { pane, index, name } => {
-            keys::on_row_clicked(state, pane, index, &name, effects);
-        }
+        Event::RowClicked { pane, index, name } => keys::on_row_clicked(state, pane, index, &name, effects),
         Event::HostChanged => {
             state.view.segments.last_read.is_outdated = true;
             volumes::update::read(state, effects);
@@ -112,7 +113,7 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
                 work.freed = Some(bytes);
             }
         }
-        Event::GateStarted => state.world.logs.set_at_gate(true),
+        Event::GateStarted => state.world.logs.check.is_at_gate = true,
         Event::PlanFacts(facts) => dialogs.facts = Some(facts),
         Event::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
         Event::PlanRefused(refused) => overlays::on_refused(state, refused, effects),
@@ -190,10 +191,8 @@ fn on_bytes(state: &mut State, log: LogId, view: BytesView) {
 
 /// Checks whether the cluster must be polled. The verdict depends on it in every pane.
 fn watches_cluster(state: &State) -> bool {
-    let is_judged = |broker_state: &BrokerRunState| {
-        state.world.logs.has_check() || matches!(broker_state, BrokerRunState::Running { .. })
-    };
-    shows_cluster(state) || state.world.broker_state().is_some_and(is_judged)
+    let world = &state.world;
+    shows_cluster(state) || world.is_broker_running() || world.broker.is_some() && world.logs.has_check()
 }
 
 /// Advances the clock, and expires write mode and the notice.
@@ -213,12 +212,7 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     let world = &state.world;
     let notice = state.view.notice.as_ref();
     let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(notice, job)| notice.at == job.at);
-    if !is_result || world.broker_state() != Some(&BrokerRunState::Down) {
+    if !is_result || !world.is_broker_down() {
         expire_notice(state);
     }
-}
-
-fn list_failed(state: &mut State, cause: String, effects: &mut Effects) {
-    notify(state, effects, NoticeLevel::Error, &cause);
-    state.world.list_error = Some(cause);
 }

@@ -2,20 +2,19 @@
 //!
 //! An operation that changes files only opens a plan; the plan dialog applies it.
 
-use super::common::{ask, notify};
+use super::common::{ask, begin_command, notify};
 use crate::dashboard::action::{Action, FormKind, Operation, OperationTarget, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
-use crate::dashboard::forms::command::state::CommandInput;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open::{self, clean_up, is_planned, plan, send, whole_recovery};
 use crate::dashboard::forms::submission::Submission;
-use crate::dashboard::forms::{command, free_space, move_replica, plan, recover, truncate};
+use crate::dashboard::forms::{free_space, move_replica, plan, recover, truncate};
 use crate::dashboard::panes::{records, segments};
 use crate::dashboard::query::{Query, QueryAnswer, ReportCommand, ReportKind};
-use crate::dashboard::state::logs::row::{DecisionState, LogId};
+use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::logs::{PartitionDir, VerifyScope};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::view::{HandOverChoice, Pending};
+use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::state::{ScreenSource, State};
@@ -24,7 +23,6 @@ use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::CleanupRequest;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{AdminRequest, HandOver, OnLoss, PlanKind, StopState, TruncationTarget, parse_partition};
-use crate::present::facts::BrokerRunState;
 use crate::present::offline::effect::startup_text;
 use crate::present::offline::request::{RecoverRequest, Request};
 use crate::terms::{TopicPartition, shell};
@@ -105,14 +103,13 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
 
 /// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
 fn balance(state: &mut State, effects: &mut Effects) {
-    if matches!(state.world.broker_state(), Some(BrokerRunState::Down)) {
+    if state.world.is_broker_down() {
         return plan(state, Request::Balance { tolerance: DEFAULT_TOLERANCE }, effects);
     }
     let Some(broker) = state.world.broker.as_ref().and_then(|broker| broker.node_id) else {
         return notify(state, effects, NoticeLevel::Warn, "The id of this broker is unknown.");
     };
-    let tolerance = DEFAULT_TOLERANCE;
-    let request = AdminRequest::Balance { broker, tolerance };
+    let request = AdminRequest::Balance { broker, tolerance: DEFAULT_TOLERANCE };
     on_operation(state, Operation::Change(request), effects);
 }
 
@@ -131,25 +128,17 @@ fn ask_move(state: &mut State, dir_name: &str) {
     }
 }
 
-/// Opens the command line with the start of a command.
-fn begin_command(state: &mut State, line: String) {
-    state.view.overlays.push(Overlay::Command(CommandInput {
-        candidates: command::parse::complete(&line, state),
-        input: tui_input::Input::new(line),
-        ..CommandInput::default()
-    }));
-}
-
 fn postpone(state: &mut State, id: LogId, effects: &mut Effects) {
     if let Some(row) = state.world.logs.row_mut(id) {
-        row.choice = DecisionState::Leave;
+        row.is_postponed = true;
         let text = format!("{} stays undecided. Kafka would still delete records from it at startup.", row.dir_name);
         notify(state, effects, NoticeLevel::Note, &text);
     }
     state.view.table.touch();
 }
 
-fn dirs_of(state: &State, target: &OperationTarget) -> Vec<PartitionDir> {
+/// Returns the partition dirs of `target`, or reports that there are none.
+fn require_dirs(state: &mut State, target: &OperationTarget, effects: &mut Effects) -> Option<Vec<PartitionDir>> {
     let logs = &state.world.logs;
     let rows = logs.rows().filter(|row| match target {
         OperationTarget::All => true,
@@ -157,12 +146,7 @@ fn dirs_of(state: &State, target: &OperationTarget) -> Vec<PartitionDir> {
         OperationTarget::Marked => state.view.table.marks.contains(&row.id),
         OperationTarget::Log(id) => row.id == *id,
     });
-    rows.filter_map(|row| PartitionDir::of_row(logs, row)).collect()
-}
-
-/// Returns the partition dirs of `target`, or reports that there are none.
-fn require_dirs(state: &mut State, target: &OperationTarget, effects: &mut Effects) -> Option<Vec<PartitionDir>> {
-    let dirs = dirs_of(state, target);
+    let dirs: Vec<_> = rows.filter_map(|row| PartitionDir::of_row(logs, row)).collect();
     if !dirs.is_empty() {
         return Some(dirs);
     }
@@ -211,7 +195,7 @@ fn truncate(state: &mut State, id: LogId, target: TruncationTarget, effects: &mu
     let logs = &state.world.logs;
     let hand_over = match logs.row(id).and_then(|row| logs.dir_of(row)?.stop) {
         Some(StopState::Clean) => HandOver::Clean,
-        _ => state.view.hand_over.unless_clean(),
+        _ => state.view.partial_hand_over(),
     };
     if let Some([partition]) = require_partitions(state, &OperationTarget::Log(id), effects).as_deref() {
         plan(state, Request::Truncate { partition: partition.clone(), target, hand_over: Some(hand_over) }, effects);
@@ -225,13 +209,13 @@ fn decide(state: &mut State, id: LogId, on_loss: OnLoss, effects: &mut Effects) 
     if on_loss != OnLoss::Ask {
         recovery.decisions = recovery.partitions.iter().map(|partition| (partition.clone(), on_loss)).collect();
     }
-    plan(state, Request::Recover(recovery.preferring(state.view.hand_over.unless_clean())), effects);
+    plan(state, Request::Recover(recovery.preferring(state.view.partial_hand_over())), effects);
 }
 
 /// Sets the hand-over, which is the checkpoints and the marker that a recovery writes for Kafka's next startup. If the
 /// newest plan is a recovery or a truncation, it is made again with that choice.
 pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Effects) {
-    state.view.hand_over = HandOverChoice(hand_over);
+    state.view.hand_over = hand_over;
     let is_recovery = |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
     let Some(shown) = state.world.plan.as_ref().filter(is_recovery).cloned() else {
         let text = format!("Set for the next recovery. {}", startup_text(hand_over));
@@ -243,7 +227,7 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     } else if hand_over == HandOver::Clean && !shown.request.recovers_whole_broker() {
         Some("Only a recovery of the whole broker can mark a clean shutdown. Type :recover for that.".to_owned())
     } else {
-        operation::rules::refusal(state, &Operation::Recover(OperationTarget::All))
+        operation::rules::offline_refusal(state)
     };
     if let Some(text) = refusal {
         notify(state, effects, NoticeLevel::Warn, &text);
@@ -260,7 +244,7 @@ fn recover(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
     } else {
         let Some(partitions) = require_partitions(state, target, effects) else { return };
         let recovery = RecoverRequest { partitions, ..RecoverRequest::default() };
-        Request::Recover(recovery.preferring(state.view.hand_over.unless_clean()))
+        Request::Recover(recovery.preferring(state.view.partial_hand_over()))
     };
     if is_planned(state, &request) {
         open::open_offline(state, effects);
@@ -298,11 +282,7 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
 
 fn open_report(state: &mut State, report: ReportCommand, effects: &mut Effects) {
     state.view.due_reports.remove(report.kind.command());
-    state.view.overlays.push(Overlay::Lines {
-        title: report.kind.title().to_owned(),
-        lines: vec!["Reading…".to_owned()],
-        scroll: 0,
-    });
+    state.view.overlays.push(Overlay::lines(report.kind.title(), vec!["Reading…".to_owned()]));
     ask(Query::Report(report), effects);
 }
 

@@ -129,7 +129,6 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
     }
 }
 
-/// Checks whether a form waits for the answer to an [`Effect::Plan`].
 fn waits_for_plan(form: &Overlay) -> bool {
     match form {
         Overlay::Planning => true,
@@ -138,7 +137,6 @@ fn waits_for_plan(form: &Overlay) -> bool {
     }
 }
 
-/// Handles a key of the open form.
 fn on_form_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(form) = current(state).cloned() else {
         return;
@@ -188,12 +186,9 @@ pub(super) fn on_form_result(state: &mut State, request: Submission, answer: For
         (Some(Overlay::Truncate(form)), answer) => truncate::on_answer(state, form, answer),
         (Some(Overlay::Recover(_)), FormResult::Failed(cause)) => {
             close(state);
-            let text = sentence(&cause);
-            notify(state, effects, NoticeLevel::Error, &text);
+            notify(state, effects, NoticeLevel::Error, &sentence(&cause));
         }
-        (Some(Overlay::Recover(form)), answer) => {
-            recover::update::on_answer(state, form, (request, answer), effects);
-        }
+        (Some(Overlay::Recover(form)), answer) => recover::update::on_answer(state, form, request, answer, effects),
         _ => {}
     }
 }

@@ -8,10 +8,9 @@ use std::sync::Arc;
 use crate::dashboard::state::State;
 use crate::dashboard::state::sample::HostSample;
 use crate::plan::volumes::{LogDirState, VolumeFacts, VolumeReport};
-use crate::present::facts::BrokerRunState;
 
 pub(super) fn on_sample(state: &mut State, sample: HostSample) {
-    if state.world.broker_state().is_none_or(|broker_state| *broker_state == BrokerRunState::Down) {
+    if !state.world.may_be_running() {
         return;
     }
     if let Some(shown) = &mut state.view.volumes.files
@@ -21,7 +20,7 @@ pub(super) fn on_sample(state: &mut State, sample: HostSample) {
     {
         shown.clone_from(new);
     }
-    state.world.logs.on_crash_costs(sample.dirs.iter().filter_map(|dir| dir.crash_cost.clone()).collect());
+    state.world.logs.check.crash_costs = sample.dirs.iter().filter_map(|dir| dir.crash_cost.clone()).collect();
     state.world.logs.on_sample(sample);
     join_rows(state);
     join_segments(state);

@@ -2,6 +2,7 @@
 
 use super::common::notify;
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
+use crate::dashboard::selection::find_log;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::NoticeLevel;
@@ -62,11 +63,11 @@ pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &
         startup.report = report;
     }
     if let Some(end) = end {
-        state.world.logs.on_startup_ended(&end);
+        state.world.logs.loop_watch.on_startup_ended(&end);
         // A failed startup may have deleted records.
         state.view.route.preview.expire();
         let level = if end == StartupEnd::Up {
-            state.world.logs.on_broker_up(at);
+            state.world.logs.check.up_at = Some(at);
             NoticeLevel::Note
         } else {
             // The next startup repeats the whole recovery.
@@ -76,7 +77,7 @@ pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &
         state.view.table.touch();
         let text = text::sentence(&progress::ended_by(&end, kernel.as_ref()));
         if state.world.logs.crash_loop().is_some() {
-            effects.push(Effect::Log { target: LogLineSource::Krescue, level, text });
+            effects.push(Effect::log(level, text));
         } else {
             notify(state, effects, level, &text);
         }
@@ -96,10 +97,8 @@ fn take_progress(state: &mut State, report: &mut StartupReport) {
         }
     }
     for work in &report.works {
-        let Some(id) = find(state, report, Some(work.dir), &work.name) else {
-            continue;
-        };
-        let Some(row) = state.world.logs.row_mut(id) else {
+        let id = find(state, report, Some(work.dir), &work.name);
+        let Some(row) = id.and_then(|id| state.world.logs.row_mut(id)) else {
             continue;
         };
         if row.state != Some(LogState::Scanning) {
@@ -116,28 +115,25 @@ fn take_progress(state: &mut State, report: &mut StartupReport) {
 
 /// Shows a problem that Kafka has logged during startup, on its partition's row and in the Log pane.
 fn on_trouble(state: &mut State, report: &StartupReport, trouble: &LoggedProblem, effects: &mut Effects) {
-    let told = TroubleText::of(trouble);
+    let description = TroubleText::of(trouble);
     let severity = if trouble.is_loss() { Severity::Loss } else { Severity::Warning };
-    let dir = told.dir.as_ref().and_then(|path| {
-        let mut dirs = report.dirs.iter();
-        dirs.position(|dir| dir.path == *path)
-    });
-    let name = told.partition.as_deref();
+    let dir = description.dir.as_ref().and_then(|path| report.dirs.iter().position(|dir| dir.path == *path));
+    let name = description.partition.as_deref();
     let log = name.and_then(|name| find(state, report, dir, name));
     if let Some(row) = log.and_then(|id| state.world.logs.row_mut(id)) {
-        row.startup.get_or_insert_default().record_event(severity, &told);
+        row.startup.get_or_insert_default().record_event(severity, description.code);
     }
     let place = name.map_or_else(String::new, |name| format!("{name}: "));
     effects.push(Effect::Log {
         target: LogLineSource::Finding,
         level: if severity == Severity::Loss { NoticeLevel::Error } else { NoticeLevel::Warn },
-        text: format!("{place}{}", told.text),
+        text: format!("{place}{}", description.text),
     });
     if let Some(next) = remedy::urgent(trouble) {
         notify(state, effects, NoticeLevel::Error, next);
     }
     if let Some(startup) = &mut state.world.startup {
-        startup.troubles.push(StartupProblem { log, severity, told });
+        startup.troubles.push(StartupProblem { log, severity, description });
     }
 }
 
@@ -145,12 +141,8 @@ fn on_trouble(state: &mut State, report: &StartupReport, trouble: &LoggedProblem
 fn find(state: &State, report: &StartupReport, dir: Option<usize>, name: &str) -> Option<LogId> {
     let logs = &state.world.logs;
     let path = dir.and_then(|dir| report.dirs.get(dir)).map(|dir| &dir.path);
-    let mut dirs = logs.dirs.iter().enumerate();
     match path {
-        Some(path) => {
-            let (at, _) = dirs.find(|(_, row)| is_same_dir(row, path))?;
-            logs.id(at, name)
-        }
-        None => dirs.find_map(|(at, _)| logs.id(at, name)),
+        Some(path) => logs.id(logs.dirs.iter().position(|row| is_same_dir(row, path))?, name),
+        None => find_log(name, state),
     }
 }

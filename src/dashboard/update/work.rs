@@ -13,11 +13,10 @@ use crate::dashboard::forms::{retention, route};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::Logs;
-use crate::dashboard::state::logs::row::is_log;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::work::{RunningWork, WorkKind};
-use crate::dashboard::state::world::{ActivityDuringRead, FinishedJob, ShownPlan};
+use crate::dashboard::state::world::{FinishedJob, ShownPlan};
 use crate::dashboard::verdict::wording::{gist, sentence};
 use crate::engine::{JobEvent, JobOutcome};
 use crate::log::{Finding, FindingCode, Severity};
@@ -27,7 +26,6 @@ use crate::present::account;
 use crate::present::cleanup::summary;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
-use crate::present::facts::BrokerRunState;
 use crate::present::offline::effect::freed_text;
 use crate::present::offline::reached_hand_over;
 use crate::present::partition_text::decision;
@@ -51,7 +49,6 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
             state.world.killed = Some(killed);
         }
         Event::Progress { progress, at } => {
-            state.world.logs.on_progress(&progress.dirs);
             if let Some(work) = state.world.work.as_mut().filter(|work| work.runs()) {
                 work.on_progress(progress, at);
                 state.world.logs.measure(work);
@@ -59,19 +56,8 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
         }
         Event::Work(event) => on_job_event(state, &event, effects),
         Event::Planned { plan, hash, request, unstored, at } => {
-            let shown = ShownPlan {
-                sum: PlanSummary::of(&plan),
-                plan,
-                hash,
-                request,
-                unstored,
-                beside: match state.world.broker_state() {
-                    Some(BrokerRunState::Down) | None => ActivityDuringRead::Nobody,
-                    Some(_) => ActivityDuringRead::LiveBroker,
-                },
-                made: at,
-                applied: false,
-            };
+            let was_in_use = state.world.may_be_running();
+            let shown = ShownPlan { unstored, was_in_use, ..ShownPlan::new(plan, hash, request, at) };
             on_planned(state, shown, effects);
         }
         Event::Verified(verified) => {
@@ -97,7 +83,7 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
             notify(state, effects, NoticeLevel::Note, "Stopped. Nothing was changed.");
         }
         Event::ApplyFailed(cause) => {
-            state.world.logs.set_at_gate(false);
+            state.world.logs.check.is_at_gate = false;
             if let Some(shown) = &mut state.world.plan {
                 shown.applied = false;
             }
@@ -115,15 +101,12 @@ fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
     finish_request(state);
     let logs = &mut state.world.logs;
     if shown.request.recovers_whole_broker() {
-        logs.on_full_scan(&shown.plan, shown.made, shown.beside == ActivityDuringRead::Nobody);
+        logs.on_full_scan(&shown.plan, shown.made, !shown.was_in_use);
     } else {
         logs.on_preview(&shown.plan);
     }
-    effects.push(Effect::Log {
-        target: LogLineSource::Krescue,
-        level: NoticeLevel::Note,
-        text: planned_text(short_hash(&shown.hash), &shown.sum),
-    });
+    let text = format!("Plan {} is ready. It would change {}.", short_hash(&shown.hash), partitions(shown.sum.changed));
+    effects.push(Effect::log(NoticeLevel::Note, text));
     let is_other_plan = |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash && dialog.single_change().is_none());
     state.view.overlays.retain(|overlay| !is_other_plan(overlay));
     state.world.plan = Some(shown);
@@ -151,7 +134,7 @@ fn on_started(state: &mut State, kind: WorkKind, at: Timestamp) {
         WorkKind::Preflight => {}
         WorkKind::Apply { plan, .. } => {
             world.killed = None;
-            world.logs.set_at_gate(false);
+            world.logs.check.is_at_gate = false;
             match world.plan.as_ref().filter(|shown| shown.hash == *plan) {
                 Some(shown) => world.logs.on_job_started(&shown.plan),
                 None => world.logs.on_apply_started(),
@@ -288,7 +271,6 @@ fn job_ended_notice(
     }
 }
 
-/// Describes what an applied plan changed.
 fn changes_text((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -> String {
     let plan = &shown.plan;
     let sum = &shown.sum;
@@ -307,9 +289,7 @@ fn changes_text((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -
         PlanKind::Mend if plan.accepts_losses() => "Accepted the loss".to_owned(),
         PlanKind::Mend => "Applied the preflight repairs".to_owned(),
         PlanKind::Metadata(_) => "Repaired the metadata log".to_owned(),
-        PlanKind::Move if plan.evacuation().is_some() => {
-            format!("Copied {}", bytes(sum.moved_bytes))
-        }
+        PlanKind::Move if plan.evacuation().is_some() => format!("Copied {}", bytes(sum.moved_bytes)),
         PlanKind::Move => format!("Moved {}", bytes(sum.moved_bytes)),
     };
     let outcomes: Vec<_> = plan.partitions().filter_map(partition_outcome).collect();
@@ -345,7 +325,7 @@ fn log_line(logs: &Logs, event: &JobEvent) -> Option<Effect> {
             let (level, text) = finding_line(logs, log_dir, dir_name.as_deref(), finding)?;
             (LogLineSource::Finding, level, text)
         }
-        JobEvent::Step { dir_name, file, reason, .. } if is_log(file) => {
+        JobEvent::Step { dir_name, file, reason, .. } if file.strip_suffix(".log").is_some() => {
             (LogLineSource::Job, NoticeLevel::Note, format!("{dir_name}: {reason} ({file})"))
         }
         JobEvent::Note { text } => (LogLineSource::Job, NoticeLevel::Note, sentence(text)),
@@ -410,8 +390,4 @@ fn preflight_notice([fatal, loss, warnings]: [u64; 3]) -> (NoticeLevel, String) 
     }
     let level = if fatal + loss > 0 { NoticeLevel::Error } else { NoticeLevel::Warn };
     (level, format!("Preflight found {}.", found.join(", ")))
-}
-
-fn planned_text(hash: &str, sum: &PlanSummary) -> String {
-    format!("Plan {hash} is ready. It would change {}.", partitions(sum.changed))
 }

@@ -10,12 +10,12 @@ use crate::check::verdict::{CheckProgress, Label, Urgency};
 use crate::dashboard::forms::route::state::RunPhase;
 use crate::dashboard::forms::service::state::STOP_KEY;
 use crate::dashboard::state::lifecycle::LifecyclePhase;
-use crate::dashboard::state::logs::CrashLoop;
+use crate::dashboard::state::logs::row::PartitionRow;
+use crate::dashboard::state::logs::{CrashLoop, Logs};
 use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::container_engine::StartPhase;
 use crate::plan::StopState;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::BrokerRunState;
 use crate::present::next_step::stop_now;
 use crate::present::startup::last_stop::LastStop;
@@ -38,7 +38,10 @@ impl HostVerdict {
         if let Some(found) = state.shown().logs.crash_loop() {
             return of_crash_loop(state, found);
         }
-        let verdict = with_countdown(state, Self::of_facts(state));
+        let mut verdict = Self::of_facts(state);
+        if let Some(text) = countdown(state) {
+            verdict = verdict.before(&text);
+        }
 
         if let Some((reason, (key, step))) = note(state) {
             // A step without a key holds a command, which the header must not shorten.
@@ -140,32 +143,7 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
                 StartPhase::Restarting => ("RESTARTING", Urgency::Danger),
             }
         }
-        BrokerRunState::Down => {
-            // A new disk has no marker, but no partition to recover either.
-            let is_new = |dir: usize| world.logs.rows().all(|row| row.dir != dir);
-            let stops = || {
-                let all = world.logs.dirs.iter().map(|dir| dir.stop).enumerate();
-                all.filter(|(dir, stop)| *stop != Some(StopState::Unclean) || !is_new(*dir)).map(|(_, stop)| stop)
-            };
-            let is_unclean = stops().any(|stop| stop == Some(StopState::Unclean));
-            // Log dirs that were only formatted look like those of a crash.
-            if is_unclean && world.logs.rows().all(|row| row.dir_name == METADATA_LOG_DIR) {
-                ("STOPPED", Urgency::Work)
-            } else if is_unclean && world.logs.last_stop().is_some_and(LastStop::was_asked_for) {
-                ("STOPPED (unclean)", Urgency::Danger)
-            } else if is_unclean {
-                ("STOPPED (crashed)", Urgency::Danger)
-            } else if stops().next().is_some() && stops().all(|stop| stop.is_some()) {
-                let mut dirs = world.logs.dirs.iter();
-                if dirs.any(|dir| world.logs.has_own_marker(&dir.path)) {
-                    ("STOPPED (recovered)", Urgency::Work)
-                } else {
-                    ("STOPPED (clean)", Urgency::Work)
-                }
-            } else {
-                ("STOPPED", Urgency::Work)
-            }
-        }
+        BrokerRunState::Down => stopped_state(&world.logs),
         _ if matches!(phase, Some(LifecyclePhase::Stopping(_))) => ("STOPPING", Urgency::Busy),
         _ if matches!(phase, Some(LifecyclePhase::OtherKrescue(_))) => ("STOPPED", Urgency::Work),
         _ if phase.is_some() || world.is_starting().is_some() => ("STARTING", Urgency::Busy),
@@ -175,10 +153,32 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     Some((text.to_owned(), urgency))
 }
 
+fn stopped_state(logs: &Logs) -> (&'static str, Urgency) {
+    // A new disk has no marker, but no partition to recover either.
+    let is_new = |index: usize, stop| stop == Some(StopState::Unclean) && logs.rows().all(|row| row.dir != index);
+    let dirs = logs.dirs.iter().enumerate().filter(|(index, dir)| !is_new(*index, dir.stop));
+    let stops: Vec<_> = dirs.map(|(_, dir)| dir.stop).collect();
+    let is_unclean = stops.contains(&Some(StopState::Unclean));
+    // Log dirs that were only formatted look like those of a crash.
+    if is_unclean && logs.rows().all(PartitionRow::is_metadata_log) {
+        ("STOPPED", Urgency::Work)
+    } else if is_unclean && logs.last_stop().is_some_and(LastStop::was_asked_for) {
+        ("STOPPED (unclean)", Urgency::Danger)
+    } else if is_unclean {
+        ("STOPPED (crashed)", Urgency::Danger)
+    } else if stops.is_empty() || stops.contains(&None) {
+        ("STOPPED", Urgency::Work)
+    } else if logs.dirs.iter().any(|dir| logs.has_own_marker(&dir.path)) {
+        ("STOPPED (recovered)", Urgency::Work)
+    } else {
+        ("STOPPED (clean)", Urgency::Work)
+    }
+}
+
 /// Checks whether the broker is stopped or has not finished its startup.
 pub(crate) fn is_before_serving(state: &State) -> bool {
     let world = state.shown();
-    world.broker_state() == Some(&BrokerRunState::Down)
+    world.is_broker_down()
         || world.is_starting().is_some()
         || matches!(running::phase(state), Some(LifecyclePhase::Launching(_)))
         || running::has_failed_to_start(world)
@@ -198,7 +198,7 @@ fn of_crash_loop(state: &State, found: &CrashLoop) -> HostVerdict {
 
 /// During a run, replaces the next step with "wait for the run". Otherwise it adds the length of a longer route.
 fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
-    let route = state.route();
+    let route = &state.view.route;
     let left = route.current().map_or(0, |outline| outline.listed().count());
     if let Some(active) = state.route_run() {
         if active.awaited.is_some() || matches!(active.phase, RunPhase::Waiting) && verdict.key != Some('R') {
@@ -219,18 +219,10 @@ fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
     HostVerdict { aside, ..verdict }
 }
 
-/// Adds the time until Kafka has acted on the newest lower limit.
-fn with_countdown(state: &State, verdict: HostVerdict) -> HostVerdict {
-    match countdown(state) {
-        Some(text) => verdict.before(&text),
-        None => verdict,
-    }
-}
-
 /// Says when Kafka will act on the newest change that frees space: first the retention check, then the file deletion.
 fn countdown(state: &State) -> Option<String> {
     let world = state.shown();
-    if !matches!(world.broker_state(), Some(BrokerRunState::Running { .. })) {
+    if !world.is_broker_running() {
         return None;
     }
     let limits =

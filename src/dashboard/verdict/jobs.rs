@@ -9,12 +9,11 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::world::{FinishedJob, KilledJob, World};
 use crate::engine::{JobOutcome, Phase};
 use crate::plan::{PlanKind, StopState};
-use crate::present::facts::BrokerRunState;
 
 /// Returns the verdict while a job is running.
 pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
     let work = world.running().filter(|work| work.is_apply());
-    if work.is_none() && !world.logs.is_at_gate() {
+    if work.is_none() && !world.logs.check.is_at_gate {
         return None;
     }
     let plan = world.plan.as_ref().map(|shown| &shown.plan);
@@ -32,10 +31,7 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         }
         Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
-    let label = Label::during_job(
-        plan.map(|shown| &**shown),
-        matches!(world.broker_state(), Some(BrokerRunState::Running { .. })),
-    );
+    let label = Label::during_job(plan.map(|shown| &**shown), world.is_broker_running());
     Some(HostVerdict::new(label, reason).with_words("wait for the job.", None).with_urgency(Urgency::Busy))
 }
 
@@ -82,12 +78,11 @@ fn refusal(world: &World) -> Option<&str> {
 }
 
 fn is_dismissed(world: &World, at: crate::terms::Timestamp) -> bool {
-    let dismissed_at = world.logs.failures_dismissed_at();
-    dismissed_at.is_some_and(|dismissed_at| dismissed_at > at)
+    world.logs.check.failures_dismissed_at > Some(at)
 }
 
 fn has_nothing_to_recover(world: &World) -> bool {
-    let summary = world.logs.startup_summary();
+    let summary = world.logs.startup_summary;
     world.logs.is_checked() && summary.is_some_and(|sum| sum.changed == 0)
 }
 

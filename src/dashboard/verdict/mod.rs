@@ -26,11 +26,9 @@ pub(crate) enum CheckStage {
     Done,
     /// The scan was stopped before its end.
     Stopped,
-    /// The scan failed for this reason.
     Failed(String),
 }
 
-/// The verdict on the whole host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HostVerdict {
     /// One of a fixed set of labels, such as `DO NOT START`.

@@ -4,7 +4,7 @@
 
 use super::{HostVerdict, VerdictCauseKind};
 use crate::check::verdict::{Label, StartupImpact, Urgency, subject};
-use crate::dashboard::effect::{Effect, LogLineSource};
+use crate::dashboard::effect::Effect;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::NoticeLevel;
@@ -41,7 +41,7 @@ pub(crate) fn details(state: &State) -> Overlay {
     if let Some(scope) = scope {
         lines.extend([String::new(), format!("{scope} To check all segments, type :verify.")]);
     }
-    Overlay::Lines { title: "Verdict".to_owned(), lines, scroll: 0 }
+    Overlay::lines("Verdict", lines)
 }
 
 /// The verdict that was logged last.
@@ -70,7 +70,7 @@ impl VerdictLog {
         };
         // Capitals are for the banner, so that an old verdict is not mistaken for the current one.
         let text = format!("Verdict: {}. {}", verdict.label.to_lowercase(), verdict.brief);
-        Some(Effect::Log { target: LogLineSource::Krescue, level, text })
+        Some(Effect::log(level, text))
     }
 }
 

@@ -35,7 +35,7 @@ const SLOW_STOP_MS: i64 = 300_000;
 
 /// Returns the phase that was last reported for the process that holds the log dirs now.
 fn reported_phase(world: &World) -> Option<LifecyclePhase> {
-    let seen = world.logs.lifecycle()?;
+    let seen = world.logs.check.lifecycle?;
     (world.broker_state() == Some(&BrokerRunState::Running { pid: seen.pid })).then_some(seen.phase)
 }
 
@@ -137,7 +137,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     } else if is_unrecorded {
         let reason = "The broker is running. The recording has no answer from the cluster up to this point.";
         HostVerdict::new(Label::Unknown, reason)
-    } else if let CheckStage::Failed(cause) = world.logs.check_stage()
+    } else if let CheckStage::Failed(cause) = &world.logs.check.stage
         && health.label == Label::Checking
     {
         HostVerdict::new(Label::Unknown, "The broker is running, but the check of its files failed.")
@@ -157,7 +157,7 @@ fn sources(world: &World) -> Option<CheckSources> {
     if world.logs.awaits_step() {
         return None;
     }
-    let diagnosed = world.logs.diagnosed()?;
+    let diagnosed = world.logs.check.diagnosed.as_ref()?;
     Some(diagnosed.sources.clone())
 }
 

@@ -64,7 +64,7 @@ pub(crate) fn of_disk(state: &State) -> HostVerdict {
     let so_far = logs.start_verdict();
     let label = |progress| Label::of_check(so_far, progress);
     let check_again = NextStep::from(StepKind::CheckAgain { has_cause: false });
-    match (logs.judged(), progress, logs.check_stage()) {
+    match (logs.judged(), progress, &logs.check.stage) {
         (Some(judged), Some(progress), _) if so_far == Some(StartVerdict::DoNotStart) => {
             let verdict = of_report(world, judged).before(&format!("Still checking{progress}."));
             match advised(state) {
@@ -216,7 +216,7 @@ fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
 }
 
 fn startup_cost(logs: &Logs) -> Option<String> {
-    let reads = logs.startup_summary().map(|sum| sum.startup_reads).filter(|bytes| *bytes > 0)?;
+    let reads = logs.startup_summary.map(|sum| sum.startup_reads).filter(|bytes| *bytes > 0)?;
     Some(format!("Startup will read {}.", bytes(reads)))
 }
 
@@ -257,7 +257,7 @@ pub(crate) fn progress(state: &State) -> Option<String> {
     }
     let is_due = state.setup.subject == ScreenSource::Host || world.listed.is_none();
     let is_complete = world.logs.report().is_some_and(|report| report.stage == Stage::Complete);
-    (is_due && !is_complete && *world.logs.check_stage() == CheckStage::Preparing).then(String::new)
+    (is_due && !is_complete && world.logs.check.stage == CheckStage::Preparing).then(String::new)
 }
 
 fn checking(state: &State, label: Label, progress: &str) -> HostVerdict {
@@ -281,7 +281,7 @@ fn with_next_step(state: &State, verdict: HostVerdict) -> HostVerdict {
     if let Some(step) = advised(state) {
         return verdict.with_step(state, step);
     }
-    let kind = match logs.check_stage() {
+    let kind = match &logs.check.stage {
         CheckStage::Stopped | CheckStage::Failed(_) => StepKind::CheckAgain { has_cause: false },
         _ if logs.awaits_step() => return verdict.with_words("wait. krescue is trying the possible steps.", None),
         _ if verdict.is(Label::DO_NOT_START) => StepKind::CheckAgain { has_cause: true },
@@ -318,7 +318,7 @@ fn startup_failure(state: &State) -> Option<(Label, String)> {
     }
     let repaired =
         world.ended.as_ref().filter(|ended| matches!(ended.outcome, JobOutcome::Done | JobOutcome::DoneButLeft { .. }));
-    let settled_at: Option<Timestamp> = repaired.map(|ended| ended.at).max(world.logs.failures_dismissed_at());
+    let settled_at: Option<Timestamp> = repaired.map(|ended| ended.at).max(world.logs.check.failures_dismissed_at);
     let Some(startup) = world.startup.as_ref().filter(|startup| !startup.is_up()) else {
         if settled_at.is_some() {
             return None;

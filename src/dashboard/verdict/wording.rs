@@ -41,11 +41,8 @@ pub(crate) fn dir_label(world: &World, path: &Path) -> String {
 
 /// Replaces the path of each log dir in `text` with its short name.
 pub(crate) fn with_dir_labels(world: &World, text: &str) -> String {
-    world
-        .logs
-        .dirs
-        .iter()
-        .fold(text.to_owned(), |text, dir| replace_path(&text, &dir.path.to_string_lossy(), &dir.label))
+    let dirs = world.logs.dirs.iter();
+    dirs.fold(text.to_owned(), |text, dir| replace_path(&text, &dir.path.to_string_lossy(), &dir.label))
 }
 
 /// Replaces `path` where it is a whole path or the parent of one.

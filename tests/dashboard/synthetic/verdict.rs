@@ -330,7 +330,6 @@ fn a_killed_undo_outlasts_the_check() {
     session.event(Event::JobKilled(KilledJob {
         job: "job-1".to_owned(),
         act: Some(PlanKind::Recover),
-        plan: HASH.to_owned(),
         undoes: Some(HASH.to_owned()),
         at: NOW,
     }));

@@ -1,12 +1,9 @@
 //! The names and descriptions of the commands.
 
-/// The description of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CommandHelp {
-    /// The name that is typed on the `:` command line.
     pub name: &'static str,
     pub arguments: &'static str,
-    /// What the command does.
     pub does: &'static str,
 }
 

@@ -59,16 +59,14 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("freed", []) => Action::ShowFreed,
         ("volumes", []) => Action::ShowPane(PaneId::Volumes),
         ("volumes", ["cluster"]) => Action::ClusterVolumes,
-        ("free", []) => free(None, None),
-        ("free", [size]) => free(Some(parse_target(size)?), None),
-        ("free", [size, dir]) => free(Some(parse_target(size)?), Some(log_dir(dir, state)?)),
-        ("cleanup", ["stale-files"]) => {
-            Action::Do(Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Leftovers))))
-        }
-        ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Strays)))),
+        ("free", []) => Action::FreeSpace { target: None, dir: None },
+        ("free", [size]) => Action::FreeSpace { target: Some(parse_target(size)?), dir: None },
+        ("free", [size, dir]) => Action::FreeSpace { target: Some(parse_target(size)?), dir: Some(log_dir(dir, state)?) },
+        ("cleanup", ["stale-files"]) => Action::Do(Operation::clean_up(CleanupGoal::Leftovers)),
+        ("cleanup", ["strays"]) => Action::Do(Operation::clean_up(CleanupGoal::Strays)),
         ("cleanup", ["past-retention", topics @ ..]) => {
             let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
-            Action::Do(Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::PastRetention(topics)))))
+            Action::Do(Operation::clean_up(CleanupGoal::PastRetention(topics)))
         }
         ("shorten", []) => shorten(state, BackupChoice::Kept)?,
         ("shorten", ["no-copies"]) => shorten(state, BackupChoice::None)?,
@@ -227,10 +225,6 @@ fn shorten(state: &State, copies: BackupChoice) -> Result<Action, String> {
     Ok(Action::Do(Operation::CleanUp(Box::new(CleanupRequest { copies, ..CleanupRequest::new(tried) }))))
 }
 
-fn free(target: Option<u64>, dir: Option<PathBuf>) -> Action {
-    Action::FreeSpace { target, dir }
-}
-
 /// Returns a column's heading as one word of a command.
 fn column_name(column: VolumeColumn) -> String {
     column.title().to_ascii_lowercase().replace(' ', "-")
@@ -276,24 +270,20 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
         PaneId::Volumes => {
             let columns = state.view.volumes.columns().iter().copied();
             let column = column_named(columns, name, column_name).ok_or_else(|| unknown(name))?;
-            let direction = direction(column.descends());
-            Ok(Action::SortVolumes { column, direction })
+            Ok(Action::SortVolumes { column, direction: direction(column.descends()) })
         }
         PaneId::Segments => Err("Press < or > to sort this table, and o to reverse it.".to_owned()),
         PaneId::Replicas => {
             let column = ReplicaColumn::parse(name).ok_or_else(|| unknown(name))?;
-            let direction = direction(column.descends());
-            Ok(Action::SortReplicas { column, direction })
+            Ok(Action::SortReplicas { column, direction: direction(column.descends()) })
         }
         PaneId::Mirror => {
             let column = MirrorColumn::parse(&state.view.mirror.page, name).ok_or_else(|| unknown(name))?;
-            let direction = direction(column.descends());
-            Ok(Action::SortMirror(MirrorSort { column, direction }))
+            Ok(Action::SortMirror(MirrorSort { column, direction: direction(column.descends()) }))
         }
         _ => {
             let column = LogColumn::parse(name).ok_or_else(|| unknown(name))?;
-            let direction = direction(column.descends());
-            Ok(Action::SortBy { column, direction })
+            Ok(Action::SortBy { column, direction: direction(column.descends()) })
         }
     }
 }
@@ -425,7 +415,7 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
             let (name, place) = names.split_at(names.len().min(1));
             Operation::Records(partition(name)?, place.join(" "))
         }
-        ("export", _) => Operation::Export(partition(names)?, offset(given.value("from-offset").unwrap_or("0"))?),
+        ("export", _) => Operation::Export(partition(names)?, admin::parse_offset(given.value("from-offset").unwrap_or("0"))?),
         ("audit", []) => report(ReportKind::Audit),
         ("jobs", []) => report(ReportKind::Jobs),
         ("quarantine", ["ls"]) => report(ReportKind::Quarantine),
@@ -446,7 +436,7 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
             (None, None, _) => report(ReportKind::Transactions),
             (Some(name), Some(start), []) | (Some(name), None, &[start]) => {
                 let abort =
-                    AdminRequest::AbortTransaction { partition: parse_partition(name)?, start_offset: offset(start)? };
+                    AdminRequest::AbortTransaction { partition: parse_partition(name)?, start_offset: admin::parse_offset(start)? };
                 Operation::Change(abort)
             }
             _ => return Ok(None),
@@ -479,11 +469,6 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
 fn broker_id(text: &str) -> Result<i32, &'static str> {
     let id = text.parse().ok().filter(|id| *id >= 0);
     id.ok_or("The broker id must be a whole number, 0 or more.")
-}
-
-fn offset(text: &str) -> Result<Offset, String> {
-    let number = text.replace(',', "").parse().ok().filter(|number| *number >= 0);
-    Ok(Offset(number.ok_or("The offset must be a whole number, 0 or more.")?))
 }
 
 fn plan_with_options(request: Request, given: &Arguments<'_>) -> Operation {

@@ -2,7 +2,6 @@
 
 use tui_input::Input;
 
-/// The `:` command line.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CommandInput {
     pub input: Input,

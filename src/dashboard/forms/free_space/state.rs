@@ -31,13 +31,15 @@ use crate::terms::Timestamp;
 /// The key that adds the oldest valid records until the amount is reached.
 pub(crate) const ADD_RECORDS: char = 'A';
 
+/// The fields above the rows.
+pub(super) const FIELDS: [FreeFocus; 3] = [FreeFocus::Volume, FreeFocus::Amount, FreeFocus::Backup];
+
 /// Whether the form knows what can be deleted.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) enum FreeStage {
     /// There is no offer: the volumes are not known yet, reading failed, or the broker serves the volume.
     #[default]
     Asking,
-    /// The files are being read.
     Reading,
     /// The offer is shown.
     Ranked(Arc<FreeOffer>),
@@ -81,13 +83,11 @@ pub(crate) struct FreeFacts {
     pub(crate) live: Option<RemedyList>,
 }
 
-/// The form that frees space.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct FreeDialog {
     /// A log dir on the volume. It is empty until the volumes are known.
     pub dir: PathBuf,
-    /// Whether the offer was read.
     pub stage: FreeStage,
     /// The rows with their marks. [`Self::rows`] has their order on screen.
     pub(crate) remedies: Vec<Remedy>,
@@ -165,7 +165,6 @@ impl FreeDialog {
         parse_amount(self.amount.value(), self.volume_size)
     }
 
-    /// Returns the offer, once it is read.
     pub(crate) fn offer(&self) -> Option<&Arc<FreeOffer>> {
         match &self.stage {
             FreeStage::Ranked(offer) => Some(offer),
@@ -187,7 +186,6 @@ impl FreeDialog {
         self.remedies.iter().filter_map(Remedy::deletion)
     }
 
-    /// Returns the bytes that the cleanup frees.
     pub(crate) fn freed(&self) -> u64 {
         self.marked_for_cleanup().map(|remedy| remedy.freed).sum()
     }
@@ -546,6 +544,15 @@ impl FreeDialog {
     /// Returns the position on screen of the row that has the focus.
     pub(crate) fn focused_row(&self) -> Option<usize> {
         self.rows().iter().position(|row| *row == self.focus)
+    }
+
+    /// Returns the position of the focus among the fields, the rows and the notes.
+    pub(super) fn focus_position(&self) -> usize {
+        match self.focus {
+            FreeFocus::Note(index) => FIELDS.len() + self.row_count() + index,
+            focus if focus.is_in_list() => FIELDS.len() + self.focused_row().unwrap_or(0),
+            field => FIELDS.iter().position(|other| *other == field).unwrap_or(0),
+        }
     }
 
     /// Gives the focus to the row at a position on screen, or to the last row.

@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::state::{ADD_RECORDS, AfterRead, FreeDialog, FreeFacts, FreeFocus, FreeStage};
+use super::state::{ADD_RECORDS, AfterRead, FIELDS, FreeDialog, FreeFacts, FreeFocus, FreeStage};
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -199,7 +199,6 @@ fn select(dialog: &mut FreeDialog) {
     }
 }
 
-/// Handles a key of the form.
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
     dialog.next = AfterRead::Show;
@@ -245,8 +244,8 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose(' '), FreeFocus::Topic { remedy, topic }) => dialog.toggle_topic(remedy, topic),
         (Action::Choose('+' | 'l'), FreeFocus::Row(at)) => dialog.mark_by(at, 1),
         (Action::Choose('-' | 'h'), FreeFocus::Row(at)) => dialog.mark_by(at, -1),
-        (Action::First, _) => move_cursor(dialog, isize::MIN),
-        (Action::Last, _) => move_cursor(dialog, isize::MAX),
+        (Action::First, _) => dialog.focus_row(0),
+        (Action::Last, _) => dialog.focus_row(usize::MAX),
         _ => {}
     }
     if let Some(dialog) = form(state) {
@@ -270,8 +269,6 @@ fn set_focus(dialog: &mut FreeDialog, focus: FreeFocus) {
     dialog.focus = focus;
 }
 
-const FIELDS: [FreeFocus; 3] = [FreeFocus::Volume, FreeFocus::Amount, FreeFocus::Backup];
-
 fn note_count(dialog: &FreeDialog) -> usize {
     dialog.offer().map_or(0, |offer| cleanup::notes(offer).len())
 }
@@ -293,25 +290,12 @@ fn next_section(dialog: &mut FreeDialog, step: isize) {
 /// Moves the focus by `rows` through the fields, each row of the list and each note.
 fn move_focus(dialog: &mut FreeDialog, rows: isize) {
     let first_note = FIELDS.len() + dialog.row_count();
-    let current = match dialog.focus {
-        FreeFocus::List | FreeFocus::Row(_) | FreeFocus::Topic { .. } => {
-            FIELDS.len() + dialog.focused_row().unwrap_or(0)
-        }
-        FreeFocus::Note(index) => first_note + index,
-        field => FIELDS.iter().position(|candidate| *candidate == field).unwrap_or(0),
-    };
-    let next = cursor::moved(current, rows, first_note + note_count(dialog));
+    let next = cursor::moved(dialog.focus_position(), rows, first_note + note_count(dialog));
     match (FIELDS.get(next), next.checked_sub(first_note)) {
         (Some(field), _) => set_focus(dialog, *field),
         (None, Some(index)) => set_focus(dialog, FreeFocus::Note(index)),
         (None, None) => dialog.focus_row(next - FIELDS.len()),
     }
-}
-
-/// Moves the focus within the list.
-fn move_cursor(dialog: &mut FreeDialog, rows: isize) {
-    let position = dialog.focused_row().unwrap_or(0);
-    dialog.focus_row(position.saturating_add_signed(rows));
 }
 
 /// Switches to the next or previous file system.

@@ -22,7 +22,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{ADD_RECORDS, AfterRead, FreeDialog, FreeFocus, FreeStage};
+use super::state::{ADD_RECORDS, AfterRead, FIELDS, FreeDialog, FreeFocus, FreeStage};
 use crate::dashboard::forms::forecast::{self, VolumePreview};
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::drawn::ClickTarget;
@@ -43,12 +43,9 @@ use crate::present::cleanup::list::{
 };
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::{CleanupNote, shared_cost_text};
-use crate::present::facts::BrokerRunState;
 use crate::present::text::{self, bytes, finding_sentence};
 
 const MAX_WIDTH: u16 = 116;
-/// The fields above the rows.
-const FIELD_COUNT: usize = 3;
 /// The lines of the form that are not used for the rows of the list.
 const OTHER_LINES: u16 = 13;
 /// The lines for the details of the row that has the focus.
@@ -144,19 +141,6 @@ impl FreeSpaceView<'_> {
         self.dialog.body.hanging(prefix, body);
     }
 
-    /// Returns the place of the focus among the fields, the rows and the notes.
-    fn place(&self) -> usize {
-        match self.form.focus {
-            FreeFocus::Volume => 0,
-            FreeFocus::Amount => 1,
-            FreeFocus::Backup => 2,
-            FreeFocus::List | FreeFocus::Row(_) | FreeFocus::Topic { .. } => {
-                FIELD_COUNT + self.form.focused_row().unwrap_or(0)
-            }
-            FreeFocus::Note(index) => FIELD_COUNT + self.form.row_count() + index,
-        }
-    }
-
     /// Adds the rows around the focus as a table, and what the focused row costs.
     fn rows(&mut self, screen: Rect) {
         let form = self.form;
@@ -189,7 +173,7 @@ impl FreeSpaceView<'_> {
                 let spans = self.row(&list, row, focused == Some(index), available);
                 let target = match focused {
                     Some(at) if at == index => ClickTarget::Key(KeyCode::Char(' ')),
-                    _ => ClickTarget::row(FIELD_COUNT + index, self.place()),
+                    _ => ClickTarget::row(FIELDS.len() + index, self.form.focus_position()),
                 };
                 self.dialog.body.line(spans).clickable(target);
             } else {
@@ -288,7 +272,7 @@ impl FreeSpaceView<'_> {
         }
         if !folded.is_empty() {
             let count = text::plural(folded.len() as u64, "note", "notes");
-            let target = ClickTarget::row(FIELD_COUNT + self.form.row_count(), self.place());
+            let target = ClickTarget::row(FIELDS.len() + self.form.row_count(), self.form.focus_position());
             // A typed amount takes `d` as text.
             let is_typing = form.focus == FreeFocus::Amount && form.amount.is_typed();
             let text = format!("  ▸ {count} ({})", if is_typing { "Tab" } else { "d" });
@@ -368,7 +352,7 @@ impl FreeSpaceView<'_> {
         let reported = world.logs.report().is_some_and(|report| report.is_offline(&self.form.dir));
         // krescue can clean up an offline log dir of a running broker, and retention cannot.
         let is_offline = world.is_offline(&self.form.dir) || reported;
-        let is_running = matches!(world.broker_state(), Some(BrokerRunState::Running { .. }));
+        let is_running = world.is_broker_running();
         if is_running && !is_offline && self.form.offer().is_some() {
             let text = "The broker is running now. Close this form and open it again for its ways.";
             pinned.text(text, self.theme.warn);
@@ -406,8 +390,7 @@ impl FreeSpaceView<'_> {
             && (1..form.target.unwrap_or(0)).contains(&all.missing)
             && !form.is_given
         {
-            let needed = bytes(all.missing);
-            let hint = format!("  {needed} needed, plus headroom");
+            let hint = format!("  {} needed, plus headroom", bytes(all.missing));
             amount.push(Span::styled(hint, theme.dim));
         }
         self.entry("Amount", focus == FreeFocus::Amount, amount);
@@ -421,7 +404,7 @@ impl FreeSpaceView<'_> {
         let target = if self.form.focus == field {
             ClickTarget::Key(KeyCode::Right)
         } else {
-            ClickTarget::row(place, self.place())
+            ClickTarget::row(place, self.form.focus_position())
         };
         self.dialog.body.clickable(target);
     }
@@ -436,9 +419,7 @@ impl FreeSpaceView<'_> {
             None => volumes::text::label(world, dir),
         };
         let usage = row.and_then(|row| row.facts.space).map(|space| {
-            let free = bytes(space.free);
-            let total = bytes(space.total);
-            Span::raw(format!("  {}% used, {free} free of {total}", space.used_percent()))
+            Span::raw(format!("  {}% used, {} free of {}", space.used_percent(), bytes(space.free), bytes(space.total)))
         });
         let name = self.choice(&name, FreeFocus::Volume);
         std::iter::once(name).chain(usage).collect()
@@ -480,7 +461,7 @@ impl FreeSpaceView<'_> {
             let target = if has_focus {
                 ClickTarget::Key(KeyCode::Char(' '))
             } else {
-                ClickTarget::row(FIELD_COUNT + at, self.place())
+                ClickTarget::row(FIELDS.len() + at, self.form.focus_position())
             };
             match *row {
                 FreeFocus::Row(index) if let Some(remedy) = remedies.get(index) => {

@@ -1,24 +1,24 @@
 //! Asks for a plan, and opens the plan dialog. An *offline* plan changes this broker's files. The *gate* checks its
 //! preconditions, and its *hand-over* is the checkpoints and the marker that it writes for Kafka's next startup.
 
-use super::state::{AdminWork, PlanDialog, Review};
-use crate::dashboard::action::{Operation, OperationTarget};
+use super::state::{PlanDialog, Review};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::recover::state::{RecoverForm, RecoverStage};
 use crate::dashboard::forms::shell_commands;
 use crate::dashboard::forms::stack;
 use crate::dashboard::forms::submission::Submission;
-use crate::dashboard::operation;
+use crate::dashboard::operation::{admin, rules};
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Refused;
 use crate::dashboard::state::logs::VerifyScope;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
-use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
+use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::update::common::notify;
 use crate::plan::cleanup::CleanupRequest;
 use crate::plan::{AdminRequest, PlanKind};
+use crate::present::offline::has_work;
 use crate::present::offline::request::Request;
 use crate::present::review::PlanReview;
 use crate::present::text::with_period;
@@ -34,7 +34,7 @@ pub(crate) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut
 
 /// Returns the recovery of the whole broker, with the hand-over that is selected.
 pub(crate) fn whole_recovery(state: &State) -> Request {
-    Request::recovery(state.view.hand_over.0)
+    Request::recovery(state.view.hand_over)
 }
 
 /// Checks whether the newest plan can be shown for `request` without planning again: it is that recovery, made for a
@@ -42,9 +42,9 @@ pub(crate) fn whole_recovery(state: &State) -> Request {
 pub(crate) fn is_planned(state: &State, request: &Request) -> bool {
     state.world.plan.as_ref().is_some_and(|shown| {
         !shown.applied
-            && shown.beside == ActivityDuringRead::Nobody
+            && !shown.was_in_use
             && shown.request == *request
-            && state.world.logs.scanned_at() <= Some(shown.made)
+            && state.world.logs.scanned_at <= Some(shown.made)
             && shown.plan.act == PlanKind::Recover
             && state.view.dialogs.request_of(&shown.hash).is_none()
             && state.view.dialogs.facts_of(shown).refusal().is_none()
@@ -88,7 +88,7 @@ pub(crate) fn submit(state: &mut State, wanted: Submission, effects: &mut Effect
 
 /// Requests the plan of a change, unless another request is in progress.
 pub(crate) fn plan_change(state: &mut State, request: AdminRequest, effects: &mut Effects) {
-    match operation::admin::busy(state) {
+    match admin::busy(state) {
         Some(why) => notify(state, effects, NoticeLevel::Warn, &why),
         None => ask_brokers(state, Effect::PlanChange(request), effects),
     }
@@ -97,13 +97,12 @@ pub(crate) fn plan_change(state: &mut State, request: AdminRequest, effects: &mu
 /// Requests a plan with the effect that makes it.
 pub(crate) fn ask_brokers(state: &mut State, make: Effect, effects: &mut Effects) {
     state.view.overlays.clear();
-    state.world.admin_work = Some(AdminWork { what: "preparing a plan".to_owned(), since: state.now });
+    state.world.admin_work = Some("preparing a plan".to_owned());
     let text = "Asking the brokers for the effect of the change…";
     state.view.tell(NoticeLevel::Note, text, state.now);
     effects.push(make);
 }
 
-/// Opens the newest offline plan.
 pub(crate) fn open_offline(state: &mut State, effects: &mut Effects) {
     let Some(shown) = &state.world.plan else {
         return;
@@ -152,20 +151,19 @@ pub(super) fn offline_obstacle(state: &State, shown: &ShownPlan) -> Option<Strin
     let cannot = |why: &String| with_period(&format!("This plan cannot be applied: {why}"));
     let because = |holds: bool, text: &str| holds.then(|| text.to_owned());
     // A cleanup of an offline log dir does not need the broker stopped.
-    let operation =
-        if shown.plan.beside_broker { Operation::AskFree } else { Operation::Recover(OperationTarget::All) };
+    let refusal = if shown.plan.beside_broker { rules::busy } else { rules::offline_refusal };
     let gate = || match &state.view.dialogs.facts_of(shown).gate {
         Some(answer) => answer.as_ref().err().map(Refused::text),
-        None if shown.beside == ActivityDuringRead::LiveBroker => {
+        None if shown.was_in_use => {
             Some("The broker was running when this plan was made. Make a new plan.".to_owned())
         }
         None if !shown.plan.needs_kafka_version() => None,
         None => state.world.broker.as_ref()?.act_refused.as_ref().map(cannot),
     };
     because(shown.applied, ALREADY_APPLIED)
-        .or_else(|| because(shown.changes_nothing(), "There is nothing to apply."))
+        .or_else(|| because(!has_work(&shown.plan), "There is nothing to apply."))
         .or_else(|| state.session.refusal())
         .or_else(gate)
-        .or_else(|| operation::rules::refusal(state, &operation))
+        .or_else(|| refusal(state))
         .or_else(|| shown.unstored.as_ref().map(cannot))
 }

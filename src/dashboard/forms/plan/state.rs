@@ -1,6 +1,6 @@
 //! The content of the plan dialog, for a plan that changes this broker's files (*offline*) or the running cluster.
 //!
-//! For the running cluster, it also holds the request in progress and the temporary changes.
+//! For the running cluster, it also holds the temporary changes.
 
 use std::sync::Arc;
 
@@ -13,6 +13,7 @@ use crate::present::review::{BriefReview, PlanReview, ReviewContext};
 use crate::terms::Timestamp;
 
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Review {
     pub(crate) text: BriefReview,
     pub(crate) details: Arc<[PlanLine]>,
@@ -23,16 +24,8 @@ pub(crate) struct Review {
     pub(crate) unfolded: Unfolded,
     /// How write mode was enabled while this dialog was open.
     pub(crate) write_mode: Option<EnabledBy>,
-    /// Why the last attempt to go on was refused.
-    pub(crate) blocked_by: Option<Blocker>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Blocker {
-    /// Write mode is all that is missing.
-    ReadOnly,
-    /// The plan cannot be applied even in write mode.
-    Obstacle,
+    /// Whether the last attempt to go on was refused only because the session is read-only.
+    pub(crate) needs_write_mode: bool,
 }
 
 /// The part that is shown below the effect.
@@ -63,12 +56,8 @@ impl Review {
             is_recovery: false,
             unfolded: Unfolded::Nothing,
             write_mode: None,
-            blocked_by: None,
+            needs_write_mode: false,
         }
-    }
-
-    pub(crate) fn needs_write_mode(&self) -> bool {
-        self.blocked_by == Some(Blocker::ReadOnly)
     }
 
     /// Returns the lines of the effect that are shown above the details.
@@ -86,10 +75,7 @@ impl Review {
 
     /// Returns the number of scroll positions.
     pub(crate) fn len(&self) -> usize {
-        let unfolded = match self.unfolded {
-            Unfolded::Nothing => 0,
-            Unfolded::Details | Unfolded::DetailsOnly => self.details.len(),
-        };
+        let unfolded = if self.unfolded == Unfolded::Nothing { 0 } else { self.details.len() };
         // A blank line and the heading of the details come between them.
         self.summary_len() + 2 + unfolded
     }
@@ -144,18 +130,9 @@ pub(crate) struct ActiveChanges {
     pub(crate) combined: Vec<Vec<AdminChange>>,
 }
 
-/// The request to the cluster that is in progress.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AdminWork {
-    /// The description of the request.
-    pub what: String,
-    pub since: Timestamp,
-}
-
 /// A temporary change to the running cluster whose old values are not restored yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TemporaryChange {
-    /// The plan that made it.
     pub plan: AdminChange,
     pub since: Timestamp,
 }

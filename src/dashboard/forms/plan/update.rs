@@ -8,12 +8,11 @@ use std::sync::Arc;
 use tui_input::InputRequest;
 
 use super::open::{self, ALREADY_APPLIED, ask_brokers, forget, offline_obstacle, plan_change};
-use super::state::{
-    ActiveChanges, AdminWork, Blocker, CheckedChange, EnabledBy, PlanDialog, Review, TemporaryChange, Unfolded,
-};
+use super::state::{ActiveChanges, CheckedChange, EnabledBy, PlanDialog, Review, TemporaryChange, Unfolded};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::prompt::{self, PromptAnswer};
 use crate::dashboard::forms::route::limits;
 use crate::dashboard::forms::stack::shift;
 use crate::dashboard::forms::{next_step, retention, shell_commands};
@@ -29,14 +28,12 @@ use crate::present::admin::freeing::Freeing;
 use crate::present::admin::review::action_text;
 use crate::present::admin::{self, ResultLine};
 use crate::present::confirm::{Confirmation, Phrase};
-use crate::present::facts::BrokerRunState;
 use crate::present::review::PlanReview;
 use crate::route::next_step::NextStep;
 
 /// The throttles that the plan of a balance offers in turn, in bytes per second.
 const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];
 
-/// Handles a key of the plan dialog.
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
     if state.view.top().is_some_and(Overlay::has_prompt) {
         return on_prompt(state, action, effects);
@@ -142,11 +139,10 @@ fn enable(state: &mut State, by: EnabledBy) {
     }
 }
 
-/// Enables write mode for `:write`.
 pub(crate) fn enable_by_command(state: &mut State, effects: &mut Effects) {
     enable(state, EnabledBy::Command);
     let review = state.view.dialogs.review.as_ref();
-    let is_lifted = review.is_some_and(Review::needs_write_mode);
+    let is_lifted = review.is_some_and(|review| review.needs_write_mode);
     if let Some(dialog) = state.view.plan_dialog_mut() {
         dialog.refused.take_if(|_| is_lifted);
         return;
@@ -177,16 +173,14 @@ fn ask(state: &mut State, effects: &mut Effects) {
 
 /// Returns why the plan cannot be applied now, and notes in the review whether write mode would lift that.
 fn check(state: &mut State) -> Option<String> {
-    const READ_ONLY: &str = "This session is read-only. Press w to enable changes.";
-    let (blocker, why) = match obstacle(state) {
-        Some(why) => (Blocker::Obstacle, why),
-        None if state.session.is_armed() => return None,
-        None => (Blocker::ReadOnly, READ_ONLY.to_owned()),
-    };
-    if let Some(review) = &mut state.view.dialogs.review {
-        review.blocked_by = Some(blocker);
+    let obstacle = obstacle(state);
+    if obstacle.is_none() && state.session.is_armed() {
+        return None;
     }
-    Some(why)
+    if let Some(review) = &mut state.view.dialogs.review {
+        review.needs_write_mode = obstacle.is_none();
+    }
+    Some(obstacle.unwrap_or_else(|| "This session is read-only. Press w to enable changes.".to_owned()))
 }
 
 /// Returns why the plan in the dialog cannot be applied even in write mode.
@@ -197,12 +191,6 @@ fn obstacle(state: &State) -> Option<String> {
         (Some(Overlay::Plan(dialog)), Some(shown)) if shown.hash == dialog.hash => offline_obstacle(state, shown),
         _ => Some("A newer plan replaced this one. Type :plan to review it.".to_owned()),
     }
-}
-
-enum PromptAnswer {
-    Yes,
-    No,
-    Typing,
 }
 
 fn on_prompt(state: &mut State, action: &Action, effects: &mut Effects) {
@@ -252,16 +240,7 @@ fn answer(prompt: &mut Prompt, confirmation: &Confirmation, action: &Action) -> 
         (_, Action::Back | Action::Quit) | (Phrase::Yes, Action::Edit(InputRequest::InsertChar(_)) | Action::Enter) => {
             PromptAnswer::No
         }
-        (Phrase::Exactly(_), Action::Enter) => {
-            prompt.wrong = true;
-            PromptAnswer::Typing
-        }
-        (Phrase::Exactly(_), Action::Edit(request)) => {
-            prompt.wrong = false;
-            prompt.input.handle(*request);
-            PromptAnswer::Typing
-        }
-        _ => PromptAnswer::Typing,
+        _ => prompt::edit(prompt, action),
     }
 }
 
@@ -403,7 +382,7 @@ fn apply_admin(state: &mut State, plan: &AdminPlan, effects: &mut Effects) {
         // A demo's hint describes the cluster before the change.
         state.view.hint = None;
     }
-    state.world.admin_work = Some(AdminWork { what: action_text(plan), since: state.now });
+    state.world.admin_work = Some(action_text(plan));
     let is_lasting = state.view.dialogs.is_lasting;
     effects.push(Effect::ApplyChange { hash: plan.hash.clone(), folder: AdminFolder::of_plan(plan), is_lasting });
 }
@@ -424,13 +403,13 @@ pub(crate) fn on_applied(
     effects.push(Effect::Log { target: LogLineSource::Audit, level, text: text.clone() });
     let is_combined = state.view.dialogs.checked_plans.get(hash).is_some_and(|checked| checked.plan.is_combined());
     // The result of several changes does not fit in a notice.
-    let needs_dialog = is_combined && state.view.overlays.is_empty() && state.route().run.is_none();
+    let needs_dialog = is_combined && state.view.overlays.is_empty() && state.view.route.run.is_none();
     match result_dialog(state, hash) {
         Some(dialog) => (dialog.outcome, dialog.scroll) = (Some(result), 0),
         None if needs_dialog => {
             let (title, lines) =
                 result.map_or_else(|cause| ("Failed", vec![cause]), |lines| ("Applied", texts(&lines)));
-            state.view.overlays.push(Overlay::Lines { title: title.to_owned(), lines, scroll: 0 });
+            state.view.overlays.push(Overlay::lines(title, lines));
         }
         None => state.view.tell(level, text, state.now),
     }
@@ -452,7 +431,7 @@ pub(crate) fn on_applied(
     let is_about_space =
         logs.advice().is_some_and(|advice| advice.step.change().is_some_and(|request| !request.is_task()))
             || logs.report().is_some_and(|report| report.pressure.iter().any(Pressure::is_tight));
-    if is_about_space || may_change_leaders && state.world.broker_state() == Some(&BrokerRunState::Down) {
+    if is_about_space || may_change_leaders && state.world.is_broker_down() {
         state.world.logs.on_check_started();
         effects.push(Effect::List);
     }
@@ -482,11 +461,7 @@ pub(crate) fn on_freed(state: &mut State, freeing: Freeing, brokers: Vec<BrokerR
         let freed = brokers.iter().map(admin::freeing::broker_line);
         let freed = freed.map(|line| format!("Freed on {line}"));
         let remains = stays.iter().map(|line| format!("Remains: {line}"));
-        effects.extend(freed.chain(remains).map(|text| Effect::Log {
-            target: LogLineSource::Krescue,
-            level: NoticeLevel::Note,
-            text,
-        }));
+        effects.extend(freed.chain(remains).map(|text| Effect::log(NoticeLevel::Note, text)));
         if result_dialog(state, &freeing.hash).is_none() {
             let text = state.freed_summary(&freeing);
             state.view.tell(NoticeLevel::Note, text, state.now);

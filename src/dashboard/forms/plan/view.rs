@@ -139,15 +139,12 @@ impl PlanView<'_> {
         let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
         body.hanging(vec![mark], vec![Span::styled(text.fold.clone(), theme.text)]);
         body.clickable(ClickTarget::Key(KeyCode::Char('d')));
-        match review.unfolded {
-            Unfolded::Nothing => {}
-            Unfolded::Details | Unfolded::DetailsOnly => {
-                let skipped = self.plan.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
-                for line in review.details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
-                    add_aligned(body, line, label_width, theme);
-                }
-                dialog.scroll -= skipped;
+        if is_unfolded {
+            let skipped = self.plan.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
+            for line in details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
+                add_aligned(body, line, label_width, theme);
             }
+            dialog.scroll -= skipped;
         }
     }
 
@@ -157,10 +154,7 @@ impl PlanView<'_> {
         if let Some(why) = &self.plan.refused {
             dialog.pinned.text(why, self.theme.warn);
         }
-        let details = match review.unfolded {
-            Unfolded::Nothing => "Details",
-            Unfolded::Details | Unfolded::DetailsOnly => "Hide",
-        };
+        let details = if review.unfolded == Unfolded::Nothing { "Details" } else { "Hide" };
         let has_records =
             self.state.plan_loss().is_some_and(|loss| loss.entries.iter().any(|entry| entry.first_offset.is_some()));
         let proceed = if self.state.session.is_armed() {
@@ -183,7 +177,7 @@ impl PlanView<'_> {
             HandOver::Verify => "Let Kafka repeat a part",
             HandOver::Clean => "Let Kafka skip recovery",
         });
-        let can_proceed = self.plan.refused.is_none() || review.needs_write_mode();
+        let can_proceed = self.plan.refused.is_none() || review.needs_write_mode;
         let keys = [
             can_proceed.then_some(proceed),
             self.state.view.dialogs.step_after(&self.plan.hash).is_some().then_some(NEXT_STEP),
@@ -226,14 +220,10 @@ pub(crate) fn add_prompt(
     dialog.pinned.hanging(vec![label], vec![phrase]);
     let mut typed = input_spans(&prompt.input, theme);
     typed.push(wait);
-    if !prompt.wrong
-        && let Some(meaning) = meaning
-    {
-        typed.push(Span::styled(format!("  ({meaning})"), theme.text));
-    }
     if prompt.wrong {
-        let text = " That does not match. Nothing was changed.";
-        typed.push(Span::styled(text, theme.danger));
+        typed.push(Span::styled(" That does not match. Nothing was changed.", theme.danger));
+    } else if let Some(meaning) = meaning {
+        typed.push(Span::styled(format!("  ({meaning})"), theme.text));
     }
     dialog.pinned.hanging(vec![Span::styled("> ", theme.key)], typed);
     dialog.keys = vec![KeyHint::new("Enter", verb), CANCEL];

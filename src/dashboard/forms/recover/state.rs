@@ -34,7 +34,6 @@ pub(crate) struct RepairChoice {
 }
 
 impl RepairChoice {
-    /// Returns the selected option if it is available.
     pub(crate) fn available(&self) -> Option<&RepairOption> {
         let selected = self.repairs.options.get(self.selected);
         selected.filter(|repair| repair.outcome.is_ok())

@@ -2,7 +2,7 @@
 //! asks for one plan. The *advice* is the result of the automatic check, which may have compared the repairs already.
 
 use super::state::{RecoverForm, RecoverStage, RepairChoice};
-use crate::dashboard::action::{Action, Operation, OperationTarget};
+use crate::dashboard::action::{Action, Operation};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open::{self, submit};
@@ -13,9 +13,8 @@ use crate::dashboard::panes::records;
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::BrokerAdvice;
 use crate::dashboard::state::logs::PartitionDir;
-use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
+use crate::dashboard::state::world::ShownPlan;
 use crate::plan::OnLoss;
-use crate::present::confirm::PlanSummary;
 use crate::present::offline::repair_options::{PartitionRepairs, damaged};
 use crate::terms::{Order, TopicPartition};
 
@@ -24,7 +23,7 @@ const MAX_EVIDENCE_AGE_MS: i64 = 60_000;
 
 /// Begins a recovery of the whole broker.
 pub(crate) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects) {
-    if let Some(why) = operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
+    if let Some(why) = operation::rules::offline_refusal(state) {
         return explain(state, "Cannot recover now", vec![why]);
     }
     let scan = open::whole_recovery(state);
@@ -37,21 +36,19 @@ pub(crate) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects)
 
 /// Continues with the newest plan. Returns `false` if the recovery form does not wait for it.
 pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
-    match current(state).cloned() {
-        Some(Overlay::Recover(form)) if form.step == RecoverStage::Scanning => {
-            // The plan may answer an earlier request that was cancelled too late.
-            let scan = open::whole_recovery(state);
-            let newest = state.world.plan.as_ref();
-            let has_options = state.world.logs.advice().is_some_and(|advice| !advice.repairs.is_empty());
-            if newest.is_some_and(|shown| shown.request == scan) && !has_options {
-                after_scan(state, form, effects);
-            } else {
-                start(state, form, effects);
-            }
-            true
-        }
-        _ => false,
+    let Some(Overlay::Recover(form @ RecoverForm { step: RecoverStage::Scanning, .. })) = current(state).cloned() else {
+        return false;
+    };
+    // The plan may answer an earlier request that was cancelled too late.
+    let scan = open::whole_recovery(state);
+    let is_newest = state.world.plan.as_ref().is_some_and(|shown| shown.request == scan);
+    let has_options = state.world.logs.advice().is_some_and(|advice| !advice.repairs.is_empty());
+    if is_newest && !has_options {
+        after_scan(state, form, effects);
+    } else {
+        start(state, form, effects);
     }
+    true
 }
 
 fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
@@ -132,31 +129,24 @@ pub(crate) fn plan_choices_again(state: &mut State, earlier: Submission, effects
 }
 
 fn plan_recovery(state: &mut State, decisions: Vec<(TopicPartition, OnLoss)>, effects: &mut Effects) {
-    let recovery = Submission::Recovery { decisions, hand_over: state.view.hand_over.0 };
+    let recovery = Submission::Recovery { decisions, hand_over: state.view.hand_over };
     submit(state, recovery, effects);
 }
 
 pub(crate) fn on_answer(
     state: &mut State,
     form: RecoverForm,
-    (request, answer): (Submission, FormResult),
+    request: Submission,
+    answer: FormResult,
     effects: &mut Effects,
 ) {
     match answer {
-        FormResult::Choices(choices) => choose(state, form, choices.0, effects),
+        FormResult::Choices(choices) => choose(state, form, choices, effects),
         // The rows and the verdict do not change until the plan is applied.
         FormResult::Planned { plan, hash, unstored } => {
             state.view.dialogs.chosen_plan = Some((hash.clone(), request));
-            state.world.plan = Some(ShownPlan {
-                sum: PlanSummary::of(&plan),
-                request: open::whole_recovery(state),
-                plan,
-                hash,
-                made: state.now,
-                unstored,
-                beside: ActivityDuringRead::Nobody,
-                applied: false,
-            });
+            let shown = ShownPlan::new(plan, hash, open::whole_recovery(state), state.now);
+            state.world.plan = Some(ShownPlan { unstored, ..shown });
             open::open_offline(state, effects);
         }
         _ => {}

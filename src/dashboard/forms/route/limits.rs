@@ -26,7 +26,7 @@ pub(crate) fn on_requested(state: &mut State, limits: Vec<PendingLimit>) {
 
 /// Returns the limits that can follow the plan on screen.
 pub(crate) fn of_plan(state: &State) -> Option<&WantedLimits> {
-    let wanted = state.route().wanted.as_ref()?;
+    let wanted = state.view.route.wanted.as_ref()?;
     state.world.plan.as_ref().is_some_and(tries_limits).then_some(wanted)
 }
 

@@ -16,7 +16,7 @@ const PREVIEW_MS: i64 = 60_000;
 
 /// Checks whether `R` opens the route, and not only its first step.
 pub(crate) fn is_worth_showing(state: &State) -> bool {
-    let route = state.route();
+    let route = &state.view.route;
     let is_known = state.world.logs.advice().is_some();
     let says_more =
         route.outline.as_ref().is_some_and(|outline| outline.has_several_steps() || !outline.hints.is_empty());

@@ -10,10 +10,9 @@ use super::open::{follow_preview, open};
 use super::state::{ActiveRun, RouteEvent, RoutePreview, RouteRunEnd, RouteTask, RunPhase, TakenStep};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::{BrokerState, Stage};
-use crate::dashboard::effect::{Effect, Effects, LogLineSource};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open::verify;
-use crate::dashboard::forms::plan::state::AdminWork;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::VerifyScope;
 use crate::dashboard::state::notice::NoticeLevel;
@@ -22,7 +21,6 @@ use crate::dashboard::verdict::HostVerdict;
 use crate::dashboard::verdict::wording::sentence;
 use crate::engine::JobOutcome;
 use crate::plan::{AdminFolder, PendingLimit, RunRecord};
-use crate::present::facts::BrokerRunState;
 use crate::present::route::limits_title;
 use crate::present::service::ServiceAction;
 use crate::present::text::capitalized;
@@ -48,7 +46,7 @@ pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effe
         effects.push(Effect::Route(RouteTask::KeepLimits(later)));
     }
     let titles: Vec<&str> = outline.listed().map(|step| step.title.as_str()).collect();
-    log(effects, NoticeLevel::Note, format!("The route was confirmed: {}.", titles.join("; ")));
+    effects.push(Effect::log(NoticeLevel::Note, format!("The route was confirmed: {}.", titles.join("; "))));
     let route = &mut state.view.route;
     route.end = None;
     route.taken.clear();
@@ -87,7 +85,7 @@ impl ActiveRun {
 
 /// Ends the run at the operator's request. A job that has begun is finished.
 pub(super) fn stop(state: &mut State, effects: &mut Effects) {
-    let limits = state.route().outline.iter().flat_map(|outline| outline.limits());
+    let limits = state.view.route.outline.iter().flat_map(|outline| outline.limits());
     let proposed: Vec<String> = limits.filter(|limit| limit.is_proposed).map(|limit| limit.topic.clone()).collect();
     effects.push(Effect::Route(RouteTask::ForgetLimits(proposed)));
     end(state, RouteRunEnd::Stopped, effects);
@@ -109,35 +107,34 @@ pub(crate) fn finish_if_settled(state: &mut State, effects: &mut Effects) {
 /// Takes the next step if the run is between two. It is called at each tick, and does nothing while other work or a
 /// form is open, or until a check has ended after the last step. A crash loop is stopped without such a check.
 pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
-    let Some(active) = &state.route().run else { return };
-    let world = &state.world;
+    let Some(active) = &state.view.route.run else { return };
     let is_route_or_help = |overlay: &Overlay| match overlay {
         Overlay::Route(_) => true,
         Overlay::Plan(_) | Overlay::Quit => false,
         other => !other.is_form(),
     };
     // The operator may be about to change something too.
-    let is_busy = world.busy().is_some() || world.logs.is_at_gate() || world.admin_work.is_some();
+    let is_busy = state.world.has_requested_work();
     if active.phase.step().is_some() || is_busy || !state.view.overlays.iter().all(is_route_or_help) {
         return;
     }
     follow_release(state, effects);
-    let Some(active) = &state.route().run else { return };
+    let Some(active) = &state.view.route.run else { return };
     if active.run.awaits_supervisor(state.now) {
-        if !matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. })) {
+        if !state.world.is_broker_running() {
             return;
         }
-        state.world.logs.end_crash_loop(state.now);
+        state.world.logs.loop_watch.on_own_stop(state.now);
     } else if state.world.logs.crash_loop().is_some() || state.must_stop() && !active.has_reached_start() {
         if !active.is_for_limits {
             end_crash_loop(state, effects);
         }
         return;
     }
-    if matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. })) {
+    if state.world.is_broker_running() {
         follow_process(state, effects);
     }
-    let Some(active) = &state.route().run else { return };
+    let Some(active) = &state.view.route.run else { return };
     let logs = &state.world.logs;
     let Some((report, advice)) = logs.report().zip(logs.advice()) else { return };
     let is_fresh = Some(advice.at) > active.since;
@@ -178,7 +175,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 /// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
 fn follow_release(state: &mut State, effects: &mut Effects) {
     let is_pending = |step: &NextStep| step.kind.is_stop() || step.code.as_deref() == Some(MAY_START);
-    let is_released = state.world.broker_state() == Some(&BrokerRunState::Down)
+    let is_released = state.world.is_broker_down()
         && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
     let route = &mut state.view.route;
     if is_released
@@ -192,7 +189,7 @@ fn follow_release(state: &mut State, effects: &mut Effects) {
 
 /// Stops a crash loop as the confirmed outline says, because each restart makes a new check void.
 fn end_crash_loop(state: &mut State, effects: &mut Effects) {
-    let Some(active) = &state.route().run else { return };
+    let Some(active) = &state.view.route.run else { return };
     match active.run.stop_of_loop() {
         Ok(step) => take(state, &step, effects),
         Err(halt) => end(state, RouteRunEnd::Halted(halt), effects),
@@ -299,7 +296,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
                 let is_lasting = step.cost.limits.iter().any(PendingLimit::deletes_records)
                     || matches!(step.code.as_deref(), Some(PENDING_LIMIT | KEEP_COMPACTED));
                 state.view.dialogs.checked_plans.insert(hash.clone(), checked);
-                state.world.admin_work = Some(AdminWork { what: step.title, since: state.now });
+                state.world.admin_work = Some(step.title);
                 effects.push(Effect::ApplyChange { hash, folder, is_lasting });
             }
         }
@@ -320,7 +317,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
                 (ServiceAction::Start, Some(active)) => active.since = None,
                 (ServiceAction::Start, None) => {}
                 (ServiceAction::Stop, _) => {
-                    state.world.logs.end_crash_loop(state.now);
+                    state.world.logs.loop_watch.on_own_stop(state.now);
                     effects.push(Effect::List);
                 }
             }
@@ -353,7 +350,6 @@ fn finish_step(state: &mut State) -> Option<OutlineStep> {
     Some(step)
 }
 
-/// Takes the outcome of a job.
 pub(crate) fn on_job_ended(state: &mut State, hash: &str, outcome: &JobOutcome, effects: &mut Effects) {
     let failure = match outcome {
         JobOutcome::Done | JobOutcome::DoneButLeft { .. } => None,
@@ -413,7 +409,7 @@ fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>
     {
         Arc::make_mut(outline).steps.remove(at);
     }
-    log(effects, NoticeLevel::Note, format!("Step {} of the route: {}.", route.taken.len(), step.title));
+    effects.push(Effect::log(NoticeLevel::Note, format!("Step {} of the route: {}.", route.taken.len(), step.title)));
     save(state, effects);
 }
 
@@ -429,7 +425,7 @@ fn end(state: &mut State, how: RouteRunEnd, effects: &mut Effects) {
     let text = how.text();
     let level =
         if matches!(how, RouteRunEnd::Finished | RouteRunEnd::Stopped) { NoticeLevel::Note } else { NoticeLevel::Warn };
-    log(effects, level, text.clone());
+    effects.push(Effect::log(level, text.clone()));
     if active.is_for_limits {
         return state.view.tell(level, format!("The new limit was not sent. {text} Press R to review it."), state.now);
     }
@@ -456,13 +452,9 @@ fn end(state: &mut State, how: RouteRunEnd, effects: &mut Effects) {
 }
 
 fn save(state: &State, effects: &mut Effects) {
-    let route = state.route();
+    let route = &state.view.route;
     let record = RunRecord { at: state.now.0, spared: route.spared.clone() };
     effects.push(Effect::Route(RouteTask::Save(Some(record))));
-}
-
-fn log(effects: &mut Effects, level: NoticeLevel, text: String) {
-    effects.push(Effect::Log { target: LogLineSource::Krescue, level, text });
 }
 
 impl RouteRunEnd {

@@ -84,7 +84,6 @@ pub(crate) enum RunPhase {
     Applying(OutlineStep, String),
 }
 
-/// How the last run has ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RouteRunEnd {
     Finished,

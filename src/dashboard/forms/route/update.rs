@@ -3,20 +3,18 @@
 
 use std::sync::Arc;
 
-use tui_input::InputRequest;
-
 use super::open::follow_preview;
 use super::run;
 use super::state::{RouteConfirmation, RouteForm, RoutePage, RoutePreview, RouteRunEnd, RouteTask};
 use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::prompt::{self, PromptAnswer};
 use crate::dashboard::forms::stack::{self, close, replace};
 use crate::dashboard::forms::{next_step, service};
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::query;
 use crate::dashboard::state::State;
-use crate::present::confirm::Phrase;
 use crate::present::route::phrase;
 use crate::present::service::ServiceAction;
 use crate::route::outline::{Outline, OutlineTask};
@@ -24,14 +22,13 @@ use crate::terms::broker_login::LOGIN_KEY;
 
 /// Returns why the outline cannot be run now, in full sentences.
 pub(crate) fn obstacle(state: &State) -> Option<String> {
-    let is_busy = state.world.busy().is_some() || state.world.logs.is_at_gate() || state.world.admin_work.is_some();
     if let Some(refusal) = state.session.refusal() {
         return Some(refusal);
     }
-    if let Some(ban) = state.route().current().and_then(|outline| outline.ban.as_ref()) {
+    if let Some(ban) = state.view.route.current().and_then(|outline| outline.ban.as_ref()) {
         return Some(format!("The route cannot run as a whole, because {ban}."));
     }
-    is_busy.then(|| "A job is running. The route can continue after it.".to_owned())
+    state.world.has_requested_work().then(|| "A job is running. The route can continue after it.".to_owned())
 }
 
 /// Returns the outline if a run can begin, and would reach a plan, a stop or a start before a step with an uncounted
@@ -44,12 +41,12 @@ pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
     if state.route_run().is_some() {
         return None;
     }
-    state.route().current().filter(has_work)
+    state.view.route.current().filter(has_work)
 }
 
 /// Returns the topics that the route takes space from, and those that were spared.
 pub(crate) fn topics(state: &State) -> Vec<String> {
-    let route = state.route();
+    let route = &state.view.route;
     let mut topics = route.outline.as_ref().map_or_default(|outline| outline.paying_topics());
     topics.extend(route.spared.iter().cloned());
     topics.into_iter().collect()
@@ -84,7 +81,7 @@ pub(crate) fn on_action(state: &mut State, mut form: RouteForm, action: &Action,
 }
 
 fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, effects: &mut Effects) {
-    let count = state.route().outline.as_ref().map_or(0, |outline| outline.listed().count());
+    let count = state.view.route.outline.as_ref().map_or(0, |outline| outline.listed().count());
     let is_running = state.route_run().is_some();
     match action {
         Action::Enter | Action::Choose('d') if count > 0 => form.page = RoutePage::Details(0),
@@ -119,20 +116,10 @@ fn answer(
         return Some(question);
     }
     let typed = prompt.input.value().replace(',', "");
-    let is_yes = match (&prompt.phrase, action) {
-        (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) => true,
-        (phrase @ Phrase::Exactly(_), Action::Enter) if phrase.accepts(&typed) => true,
-        (_, Action::Back) | (Phrase::Yes, Action::Edit(_) | Action::Enter) => false,
-        (_, Action::Enter) => {
-            prompt.wrong = true;
-            return Some(question);
-        }
-        (_, Action::Edit(request)) => {
-            prompt.wrong = false;
-            prompt.input.handle(*request);
-            return Some(question);
-        }
-        _ => return Some(question),
+    let is_yes = match prompt::answer(prompt, &typed, action) {
+        PromptAnswer::Yes => true,
+        PromptAnswer::No => false,
+        PromptAnswer::Typing => return Some(question),
     };
     if is_yes && state.session.is_armed() {
         state.session.disarm();
@@ -145,7 +132,7 @@ fn answer(
 
 /// Opens the first step by itself.
 fn take_first(state: &mut State, form: RouteForm, effects: &mut Effects) {
-    let first = state.route().current().and_then(|outline| outline.steps.first()).map(|step| step.task);
+    let first = state.view.route.current().and_then(|outline| outline.steps.first()).map(|step| step.task);
     leave(state, effects);
     match first {
         Some(OutlineTask::Stop) => service::update::open_service(state, ServiceAction::Stop, effects),
@@ -178,8 +165,8 @@ fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
 
 /// Closes the dialog. A run continues, and one that has ended is forgotten unless its route has steps left.
 fn leave(state: &mut State, effects: &mut Effects) {
-    let is_over = state.route().end == Some(RouteRunEnd::Finished)
-        || state.route().end.is_some() && state.route().current().is_some() && runnable(state).is_none();
+    let is_over = state.view.route.end == Some(RouteRunEnd::Finished)
+        || state.view.route.end.is_some() && state.view.route.current().is_some() && runnable(state).is_none();
     let route = &mut state.view.route;
     if route.end.is_some() {
         route.taken.clear();

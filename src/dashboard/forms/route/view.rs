@@ -27,7 +27,6 @@ use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::verdict::stopped::progress;
 use crate::dashboard::verdict::wording::with_dir_labels;
 use crate::plan::Class;
-use crate::present::facts::BrokerRunState;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::route::{hint_text, risk, totals};
 use crate::present::text::{duration, percent, with_period};
@@ -43,7 +42,6 @@ const BAR_WIDTH: u16 = 8;
 const PROGRESS_WIDTH: usize = 17;
 const LABEL_WIDTH: usize = 6;
 
-/// A line of the list.
 struct StepRow {
     mark: Span<'static>,
     title: String,
@@ -54,7 +52,7 @@ struct StepRow {
 }
 
 pub(crate) fn dialog(form: &RouteForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
-    let route = state.route();
+    let route = &state.view.route;
     let outline =
         form.question.as_ref().map(|question| &question.outline).or(route.current()).map(|outline| &**outline);
     match (&form.page, outline.and_then(|outline| outline.listed().nth(form.cursor))) {
@@ -68,9 +66,9 @@ fn title(state: &State, outline: Option<&Outline>) -> String {
     let id = state.world.broker.as_ref().and_then(|broker| broker.node_id);
     let broker = id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
     let confirmed = state.route_run().map(|active| active.run.consent.shown());
-    let is_serving = matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. }))
+    let is_serving = state.world.is_broker_running()
         && !state.must_stop()
-        && state.route().taken.iter().all(|step| step.task != OutlineTask::Start)
+        && state.view.route.taken.iter().all(|step| step.task != OutlineTask::Start)
         && confirmed.or(outline).is_none_or(|outline| !outline.has(OutlineTask::Start));
     if is_serving { format!("Make room on {broker}") } else { format!("Bring {broker} back") }
 }
@@ -88,7 +86,7 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     let rows = rows(form, outline, state, theme);
     add_rows(&mut dialog, &rows, theme, screen);
     if outline.is_none() {
-        let text = match &state.route().preview {
+        let text = match &state.view.route.preview {
             RoutePreview::Failed(cause) => cause.clone(),
             _ => checking_text(state),
         };
@@ -108,12 +106,14 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     if active.is_none()
         && let Some(outline) = outline
     {
-        add_remarks(&mut dialog, outline, state, theme);
+        for hint in &outline.hints {
+            add_line(&mut dialog, &line("Hint", Tone::Plain, hint_text(hint, &GlobalOptions::NONE).0), state, theme);
+        }
     }
     if let Some(question) = &form.question {
         add_prompt(&mut dialog, &question.prompt, ["Run", "all steps"], None, state, theme);
     } else {
-        dialog.keep_visible = Some(state.route().taken.len() + form.cursor).filter(|at| *at < rows.len());
+        dialog.keep_visible = Some(state.view.route.taken.len() + form.cursor).filter(|at| *at < rows.len());
         add_status(&mut dialog, state, theme);
         dialog.keys = keys(outline, state);
     }
@@ -133,12 +133,6 @@ fn add_line(dialog: &mut Dialog, line: &PlanLine, state: &State, theme: &Theme) 
     add_aligned(&mut dialog.body, &short, LABEL_WIDTH, theme);
 }
 
-fn add_remarks(dialog: &mut Dialog, outline: &Outline, state: &State, theme: &Theme) {
-    for hint in &outline.hints {
-        add_line(dialog, &line("Hint", Tone::Plain, hint_text(hint, &GlobalOptions::NONE).0), state, theme);
-    }
-}
-
 /// Returns the steps that were taken, followed by the remaining ones. During a run, `▶` marks the current step, and a
 /// step that exceeds the consent is labelled as not confirmed.
 fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme) -> Vec<StepRow> {
@@ -149,7 +143,7 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
     });
     let current = || Span::styled("▶ ", theme.busy);
     let mut rows = Vec::new();
-    for taken in &state.route().taken {
+    for taken in &state.view.route.taken {
         let is_running = taken.running_plan.is_some();
         rows.push(StepRow {
             mark: if is_running { current() } else { Span::styled("✓ ", theme.good) },
@@ -166,7 +160,7 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
     // Until a started broker has a process, the check shows no step that follows the start.
     if let Some(active) = state.route_run()
         && active.run.has_started()
-        && state.world.broker_state() == Some(&BrokerRunState::Down)
+        && state.world.is_broker_down()
     {
         steps = active.run.consent.shown().after_start().filter(|step| step.task != OutlineTask::Wait).collect();
         is_waiting = true;
@@ -174,7 +168,7 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
     if is_waiting && let Some(last) = rows.last_mut() {
         (last.mark, last.style) = (current(), theme.title);
     }
-    let has_current = is_waiting || state.route().taken.iter().any(|taken| taken.running_plan.is_some());
+    let has_current = is_waiting || state.view.route.taken.iter().any(|taken| taken.running_plan.is_some());
     for (index, step) in steps.into_iter().enumerate() {
         let is_selected = index == form.cursor && form.question.is_none() && consent.is_none();
         let is_confirmed = consent.map(|consent| consent.unconfirmed(step).is_none());
@@ -223,7 +217,7 @@ fn add_rows(dialog: &mut Dialog, rows: &[StepRow], theme: &Theme, screen: Rect) 
 }
 
 fn checking_text(state: &State) -> String {
-    if state.world.broker_state() == Some(&BrokerRunState::Down)
+    if state.world.is_broker_down()
         && let Some(progress) = progress(state)
     {
         return format!("Checking the broker{progress}.");
@@ -240,7 +234,7 @@ fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
         }
         return;
     }
-    if let Some(end) = &state.route().end {
+    if let Some(end) = &state.view.route.end {
         let style = if *end == RouteRunEnd::Finished { theme.good } else { theme.warn };
         dialog.pinned.text(with_dir_labels(&state.world, &end.text()), style);
         if state.has_temporary_quota() {
@@ -265,13 +259,13 @@ fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style)
             let back = if active.run.has_started() { "The broker is back. " } else { "" };
             format!("{back}krescue watches the volumes for {} more.", duration(left))
         }
-        _ if state.world.broker_state() == Some(&BrokerRunState::Down) && active.run.has_started() => {
+        _ if state.world.is_broker_down() && active.run.has_started() => {
             "Waiting for the broker's process.".to_owned()
         }
-        _ if state.world.broker_state() == Some(&BrokerRunState::Down) && state.world.logs.awaits_verdict() => {
+        _ if state.world.is_broker_down() && state.world.logs.awaits_verdict() => {
             checking_text(state)
         }
-        _ => match state.route().outline.as_ref().and_then(|outline| outline.steps.first()) {
+        _ => match state.view.route.outline.as_ref().and_then(|outline| outline.steps.first()) {
             Some(step) if step.task == OutlineTask::Outside => return (operator_text(step, state), theme.warn),
             Some(step) if step.task == OutlineTask::Wait => with_period(&step.title.replacen("Wait", "Waiting", 1)),
             _ => "Waiting for Kafka.".to_owned(),
@@ -296,7 +290,7 @@ fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
     let has_steps = outline.is_some_and(|outline| outline.listed().next().is_some());
     let can_run = runnable(state).is_some() && obstacle(state).is_none();
     let run_label =
-        if state.route().end.as_ref().is_none_or(|end| *end == RouteRunEnd::Finished) { "Run all" } else { "Continue" };
+        if state.view.route.end.as_ref().is_none_or(|end| *end == RouteRunEnd::Finished) { "Run all" } else { "Continue" };
     let keys = [
         can_run.then_some(KeyHint::new("w", run_label)),
         has_steps.then_some(KeyHint::new("R", "Next step only")),
@@ -331,7 +325,7 @@ fn spare(topics: &[String], cursor: usize, state: &State, theme: &Theme) -> Dial
         .text("A spared topic loses no record, and gets no limit. Other topics may pay in its place.", theme.text);
     for (index, topic) in topics.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
-        let check = if state.route().spared.contains(topic) { "[x] " } else { "[ ] " };
+        let check = if state.view.route.spared.contains(topic) { "[x] " } else { "[ ] " };
         dialog.body.hanging(vec![mark, Span::styled(check, theme.key)], vec![Span::styled(topic.clone(), style)]);
     }
     dialog.keep_visible = Some(cursor + 1);

@@ -1,12 +1,11 @@
 //! Decides whether the broker can be started or stopped, asks for the confirmation, and reports the result.
 
-use tui_input::InputRequest;
-
 use super::state::{ServiceEvent, ServiceForm};
 use crate::check::verdict::Label;
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::prompt::{self, PromptAnswer};
 use crate::dashboard::forms::stack::{self, close, current, explain, push, replace};
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::query::Query;
@@ -19,16 +18,10 @@ use crate::dashboard::verdict::host::is_before_serving;
 use crate::present::confirm::Phrase;
 use crate::present::service::{ServiceAction, ServiceOrder, start_phrase, stop_phrase};
 
-impl State {
-    pub(crate) fn can_start_and_stop(&self) -> bool {
-        self.view.has_service && self.session.forbidden().is_none()
-    }
-}
-
 impl ServiceForm {
     pub(crate) fn refusal(&self, state: &State) -> Option<String> {
         // A confirmed plan that is still being checked against the disk has neither a job nor a lock yet.
-        let has_job = state.world.logs.is_at_gate() || state.world.running().is_some_and(RunningWork::is_apply);
+        let has_job = state.world.logs.check.is_at_gate || state.world.running().is_some_and(RunningWork::is_apply);
         if has_job && self.action == ServiceAction::Start {
             return Some("A job is changing the log dirs. Wait for its end.".to_owned());
         }
@@ -86,21 +79,15 @@ pub(crate) fn on_action(state: &mut State, mut form: ServiceForm, action: &Actio
         (None, Action::Enter | Action::Choose('y')) if state.session.is_armed() => {
             ask(state, &mut form, effects);
         }
-        (Some(prompt), _) if !prompt.is_deaf(state.now) => match (prompt.phrase.clone(), action) {
-            (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) => {
-                return confirm(state, form, &Phrase::Yes, effects);
+        (Some(prompt), _) if !prompt.is_deaf(state.now) => {
+            let phrase = prompt.phrase.clone();
+            let typed = prompt.input.value().to_owned();
+            match prompt::answer(prompt, &typed, action) {
+                PromptAnswer::Yes => return confirm(state, form, &phrase, effects),
+                PromptAnswer::No => return cancel(state, &form),
+                PromptAnswer::Typing => {}
             }
-            (Phrase::Yes, Action::Edit(_) | Action::Enter) => return cancel(state, &form),
-            (phrase, Action::Enter) if phrase.accepts(prompt.input.value()) => {
-                return confirm(state, form, &phrase, effects);
-            }
-            (_, Action::Enter) => prompt.wrong = true,
-            (_, Action::Edit(request)) => {
-                prompt.wrong = false;
-                prompt.input.handle(*request);
-            }
-            _ => {}
-        },
+        }
         _ => {}
     }
     replace(state, Overlay::Service(Box::new(form)));
@@ -155,7 +142,7 @@ fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, Stri
     // The polls notice a broker that starts. A check before that would only compete with it for the disk.
     let has_started = order.action == ServiceAction::Start && result.is_ok();
     if order.action == ServiceAction::Stop && result.is_ok() {
-        state.world.logs.end_crash_loop(state.now);
+        state.world.logs.loop_watch.on_own_stop(state.now);
     }
     if !has_started && state.world.running().is_none() {
         effects.push(Effect::List);

@@ -48,7 +48,7 @@ pub(crate) fn strip_unprintable(buf: &mut Buffer) {
 
 /// Returns how many columns a text takes.
 pub(crate) fn width(text: &str) -> u16 {
-    u16::try_from(text.width()).unwrap_or(u16::MAX)
+    cells(text.width())
 }
 
 /// Shortens text to `room` columns and ends it with `…`.
@@ -77,8 +77,7 @@ pub(crate) fn wrap(text: &str, room: u16) -> Vec<String> {
     let room = usize::from(room.max(1));
     let mut lines = Vec::new();
     let mut line = String::new();
-    for word in text.split_whitespace() {
-        let mut word = word;
+    for mut word in text.split_whitespace() {
         loop {
             let gap = usize::from(!line.is_empty());
             if line.width() + gap + word.width() <= room {
@@ -123,8 +122,7 @@ fn split_at_width(word: &str, room: usize) -> (&str, &str) {
 pub(crate) fn to_ascii(buf: &mut Buffer) {
     for cell in &mut buf.content {
         if !cell.symbol().is_ascii() {
-            let plain = ascii(cell.symbol());
-            cell.set_symbol(plain);
+            cell.set_symbol(ascii(cell.symbol()));
         }
     }
 }

@@ -15,9 +15,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
-use ratatui::widgets::{
-    Clear, Paragraph, Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Widget as _,
-};
+use ratatui::widgets::{Clear, Paragraph, ScrollbarState, StatefulWidget as _, Widget as _};
 use tui_input::Input;
 
 use super::canvas::{cells, put_right, width};
@@ -27,6 +25,7 @@ use super::frame::PaneFrame;
 use super::keys::{KeyHint, clickable_keys, key_lines};
 use super::names::cut_middle;
 use super::prose::Prose;
+use super::table::scrollbar;
 use super::theme::Theme;
 use crate::dashboard::kit::{NameChoice, TextField};
 use crate::present::plan_line::PlanLine;
@@ -37,7 +36,6 @@ const MIN_BACKDROP: u16 = 16;
 /// A page key moves a cursor by at most this many rows.
 const MAX_CURSOR_PAGE: usize = 10;
 
-/// Where a dialog is placed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum DialogPlacement {
     /// In the middle; the panes are dimmed.
@@ -100,7 +98,6 @@ impl Dialog {
         self.essential == 0 || essential.flatten().count() + self.foot(width, available, theme).len() <= available
     }
 
-    /// Draws the dialog over `screen`.
     pub(crate) fn render(&self, theme: &Theme, screen: Rect, buf: &mut Buffer) {
         let screen = screen.intersection(buf.area);
         let width = self.inner_width(screen);
@@ -231,12 +228,7 @@ impl Dialog {
         let mut position = ScrollbarState::new(self.body.len()).position(if has_more { first } else { last });
         let track = area.inner(Margin::new(0, 1));
         if !track.is_empty() {
-            Scrollbar::new(ScrollbarOrientation::VerticalRight)
-                .begin_symbol(None)
-                .end_symbol(None)
-                .track_symbol(None)
-                .thumb_symbol("┃")
-                .render(track, buf, &mut position);
+            scrollbar().render(track, buf, &mut position);
         }
         let (more, key) = if has_more { (" ↓ more ", KeyCode::PageDown) } else { (" ↑ more ", KeyCode::PageUp) };
         let border = area.inner(Margin::new(1, 0));
@@ -249,17 +241,14 @@ impl Dialog {
 
 /// Returns the value of a form field. With the focus it has a cursor, and a proposed value is highlighted as selected text.
 pub(crate) fn field_spans(field: &TextField, has_focus: bool, theme: &Theme) -> Vec<Span<'static>> {
-    let value = field.value();
-    let cursor = Span::styled("▏", theme.key);
+    let value = field.value().to_owned();
     if !has_focus {
-        return vec![Span::styled(value.to_owned(), theme.text)];
+        vec![Span::styled(value, theme.text)]
+    } else if field.is_proposed() {
+        vec![Span::styled(value, theme.selected), Span::styled("▏", theme.key)]
+    } else {
+        input_spans(&field.input, theme)
     }
-    if field.is_proposed() {
-        return vec![Span::styled(value.to_owned(), theme.selected), cursor];
-    }
-    let before: String = value.chars().take(field.cursor()).collect();
-    let after: String = value.chars().skip(field.cursor()).collect();
-    vec![Span::styled(before, theme.title), cursor, Span::styled(after, theme.title)]
 }
 
 /// Adds the names that match a field, `indent` columns from the left edge of a dialog of 80 columns.

@@ -14,7 +14,6 @@ thread_local! {
     static FRAME: RefCell<Option<Drawn>> = const { RefCell::new(None) };
 }
 
-/// What a click does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ClickTarget {
     Key(KeyCode),

@@ -20,7 +20,6 @@ use crate::dashboard::state::State;
 /// The columns of a frame that are not content: two borders and two spaces.
 const MARGINS: u16 = 4;
 
-/// A frame around a pane or a part of one.
 #[derive(Debug, Clone)]
 pub(crate) struct PaneFrame {
     title: String,

@@ -86,7 +86,6 @@ pub(crate) struct KeyHint {
 }
 
 impl KeyHint {
-    /// Returns the hint for `key`.
     pub(crate) const fn new(key: &'static str, label: &'static str) -> Self {
         Self { key, label }
     }

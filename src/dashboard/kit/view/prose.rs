@@ -23,14 +23,12 @@ struct ProseParagraph {
     target: Option<ClickTarget>,
 }
 
-/// A list of paragraphs.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Prose {
     entries: Vec<ProseParagraph>,
 }
 
 impl Prose {
-    /// Adds a paragraph in one style.
     pub(crate) fn text(&mut self, text: impl Into<String>, style: Style) -> &mut Self {
         self.line(vec![Span::styled(text.into(), style)])
     }
@@ -97,7 +95,6 @@ impl Prose {
         entries.map(move |entry| entry.wrap(usize::from(width.max(1))))
     }
 
-    /// Returns all lines at `width`.
     pub(crate) fn lines(&self, width: u16) -> Vec<Line<'static>> {
         self.paragraphs(0, width).flatten().collect()
     }

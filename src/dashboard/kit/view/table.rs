@@ -24,7 +24,6 @@ const GAP: u16 = 2;
 /// A name column is shortened to this before an optional column is dropped.
 const MIN_NAME_WIDTH: u16 = 30;
 
-/// The direction in which a column is sorted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SortOrder {
     Ascending,
@@ -49,7 +48,6 @@ enum ColumnKind {
     },
 }
 
-/// One column of a table.
 #[derive(Debug, Clone)]
 pub(crate) struct Column {
     title: String,
@@ -181,7 +179,6 @@ impl<'a> TableRow<'a> {
         names.collect()
     }
 
-    /// Returns what a click on the row does.
     fn target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> ClickTarget {
         match cursor {
             Some(cursor) => ClickTarget::row(index, cursor),
@@ -209,7 +206,6 @@ impl<'a> TableRow<'a> {
     }
 }
 
-/// The content of a table.
 pub(crate) struct Rows<'a, F> {
     /// The columns. If all titles are empty, there is no header line.
     pub(crate) columns: &'a [Column],
@@ -224,13 +220,13 @@ pub(crate) struct Rows<'a, F> {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct DataTable {
     offset: usize,
+    /// How many rows fitted at the last frame.
     page: u16,
     /// The order of a table that sorts itself.
     sort: Option<Sort>,
 }
 
 impl DataTable {
-    /// Returns how many rows fitted at the last frame.
     pub(crate) fn page(&self) -> u16 {
         self.page
     }
@@ -358,14 +354,14 @@ impl DataTable {
             return;
         }
         let mut position = ScrollbarState::new(len - page + 1).viewport_content_length(page).position(self.offset);
-        Scrollbar::new(ScrollbarOrientation::VerticalRight)
-            .begin_symbol(None)
-            .end_symbol(None)
-            .track_symbol(None)
-            .thumb_symbol("┃")
-            .thumb_style(theme.key)
-            .render(track, buf, &mut position);
+        scrollbar().thumb_style(theme.key).render(track, buf, &mut position);
     }
+}
+
+/// Returns a scrollbar that is only a thumb on the right border of a frame.
+pub(super) fn scrollbar() -> Scrollbar<'static> {
+    let bare = Scrollbar::new(ScrollbarOrientation::VerticalRight).begin_symbol(None).end_symbol(None);
+    bare.track_symbol(None).thumb_symbol("┃")
 }
 
 /// Gives the selected row its style over the whole width.

@@ -12,7 +12,6 @@ const DEFAULT: &str = include_str!("../../../../assets/themes/default.toml");
 const TERMINAL: &str = include_str!("../../../../assets/themes/terminal.toml");
 const MONO: &str = include_str!("../../../../assets/themes/mono.toml");
 
-/// The reason why a theme file cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ThemeError {
     /// The file is not TOML, or it lacks a role.
@@ -21,23 +20,18 @@ pub enum ThemeError {
     /// A word is neither a color nor an attribute.
     #[error("{role}: \"{word}\" is not a color or an attribute")]
     Word {
-        /// The role whose value has the word.
         role: &'static str,
-        /// The unknown word.
         word: String,
     },
 }
 
 /// A style for each role on the screen.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Theme {
-    /// Plain text.
     pub text: Style,
     /// Labels and decoration.
     pub dim: Style,
-    /// Headings.
     pub title: Style,
-    /// Keys to press.
     pub key: Style,
     /// Something that is healthy.
     pub good: Style,
@@ -48,7 +42,6 @@ pub struct Theme {
     pub danger: Style,
     /// The row under the cursor.
     pub selected: Style,
-    /// A marked row.
     pub marked: Style,
     /// The filled part of a bar.
     pub bar: Style,
@@ -86,7 +79,7 @@ impl Theme {
     /// Returns the theme of the terminal's own colors, or the one without colors.
     pub fn built_in(colours: bool) -> Self {
         let text = if colours { TERMINAL } else { MONO };
-        Self::parse(text).unwrap_or_else(|_| Self::plain())
+        Self::parse(text).unwrap_or_default()
     }
 
     pub fn named(name: &str) -> Option<Self> {
@@ -98,7 +91,6 @@ impl Theme {
         }
     }
 
-    /// Parses a theme from the TOML in `text`.
     pub fn parse(text: &str) -> Result<Self, ThemeError> {
         let words: ThemeFile = toml::from_str(text)?;
         Ok(Self {
@@ -118,29 +110,6 @@ impl Theme {
             armed: style("armed", &words.armed)?,
             border: style("border", &words.border)?,
         })
-    }
-
-    /// Returns a theme that only highlights the selection.
-    fn plain() -> Self {
-        let plain = Style::new();
-        let reverse = plain.add_modifier(Modifier::REVERSED);
-        Self {
-            text: plain,
-            dim: plain,
-            title: plain,
-            key: plain,
-            good: plain,
-            busy: plain,
-            warn: plain,
-            danger: plain,
-            selected: reverse,
-            marked: plain,
-            bar: plain,
-            bar_rest: plain,
-            tab: reverse,
-            armed: reverse,
-            border: plain,
-        }
     }
 
     /// Returns the style of a table's column titles.

@@ -15,7 +15,7 @@ use tui_logger::{
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::{cut, width};
 use crate::dashboard::kit::view::{KeyHint, PaneFrame, Prose, Theme, cells};
-use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::keymap::{Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::dashboard::state::event_clock::EventClock;
@@ -24,42 +24,19 @@ use crate::terms::Timestamp;
 
 /// The keys for the help. The pane passes them on to tui-logger, so they have no action.
 static KEYS: [Binding; 4] = [
-    key("v", "Show or hide the sources and their levels"),
-    key("↑ ↓", "Scroll, or select a source"),
-    key("- +", "Show fewer or more levels of the selected source"),
-    key("PgUp PgDn End", "Scroll back, forward, or to the end"),
+    binding(&[], "v", "Show or hide the sources and their levels", act(Action::Nothing)),
+    binding(&[], "↑ ↓", "Scroll, or select a source", act(Action::Nothing)),
+    binding(&[], "- +", "Show fewer or more levels of the selected source", act(Action::Nothing)),
+    binding(&[], "PgUp PgDn End", "Scroll back, forward, or to the end", act(Action::Nothing)),
 ];
 
-const fn key(shown: &'static str, words: &'static str) -> Binding {
-    Binding { keys: &[], shown, words, does: KeyEffect::Act(Action::Nothing) }
-}
-
-/// The log pane.
 pub(crate) struct LogPane {
     widget: TuiWidgetState,
     /// Whether lines begin with their time.
     times: bool,
-    position: Cell<Position>,
-}
-
-/// What the keys of the pane have changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Position {
-    targets: Targets,
-    place: LogPlace,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Targets {
-    Shown,
-    Hidden,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum LogPlace {
-    End,
-    /// The log is scrolled back, so Esc returns to its end.
-    Back,
+    shows_sources: Cell<bool>,
+    /// Whether the log is scrolled back, so that Esc returns to its end.
+    is_scrolled_back: Cell<bool>,
 }
 
 impl std::fmt::Debug for LogPane {
@@ -74,7 +51,8 @@ impl LogPane {
         Self {
             widget: TuiWidgetState::new().set_default_display_level(LevelFilter::Info),
             times,
-            position: Cell::new(Position { targets: Targets::Hidden, place: LogPlace::End }),
+            shows_sources: Cell::new(false),
+            is_scrolled_back: Cell::new(false),
         }
     }
 
@@ -142,9 +120,7 @@ impl LogFormatter for EventFormat {
                 first_sentences(message, cells(width.saturating_sub(indent)))
             }
         };
-        let mut text = Prose::default();
-        text.hanging(prefix, vec![Span::styled(message, theme.text)]);
-        text.lines(cells(width))
+        Prose::default().hanging(prefix, vec![Span::styled(message, theme.text)]).lines(cells(width))
     }
 }
 
@@ -172,10 +148,7 @@ fn render_clipped(widget: impl Widget, area: Rect, buf: &mut Buffer) {
 
 impl Pane for LogPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let sources_width = match self.position.get().targets {
-            Targets::Shown if area.width >= 60 => 24,
-            _ => 0,
-        };
+        let sources_width = if self.shows_sources.get() && area.width >= 60 { 24 } else { 0 };
         let widths = [Constraint::Fill(1), Constraint::Length(sources_width)];
         let [events, sources] = Layout::horizontal(widths).areas(area);
         let events = PaneFrame::of(PaneId::Log).border(theme.key).render(theme, events, buf);
@@ -195,15 +168,10 @@ impl Pane for LogPane {
         if key.modifiers.contains(KeyModifiers::CONTROL) {
             return None;
         }
-        let mut position = self.position.get();
-        let has_sources = position.targets == Targets::Shown;
+        let has_sources = self.shows_sources.get();
         let event = match key.code {
             KeyCode::Char('v') => {
-                position.targets = match position.targets {
-                    Targets::Shown => Targets::Hidden,
-                    Targets::Hidden => Targets::Shown,
-                };
-                self.position.set(position);
+                self.shows_sources.set(!has_sources);
                 return Some(Action::Nothing);
             }
             KeyCode::Char('+') if has_sources => TuiWidgetEvent::RightKey,
@@ -211,17 +179,16 @@ impl Pane for LogPane {
             KeyCode::Up | KeyCode::Char('k') if has_sources => TuiWidgetEvent::UpKey,
             KeyCode::Down | KeyCode::Char('j') if has_sources => TuiWidgetEvent::DownKey,
             KeyCode::PageUp | KeyCode::Up | KeyCode::Char('k') => {
-                position.place = LogPlace::Back;
+                self.is_scrolled_back.set(true);
                 TuiWidgetEvent::PrevPageKey
             }
             KeyCode::PageDown | KeyCode::Down | KeyCode::Char('j') => TuiWidgetEvent::NextPageKey,
-            KeyCode::Esc | KeyCode::End | KeyCode::Char('G') if position.place == LogPlace::Back => {
-                position.place = LogPlace::End;
+            KeyCode::Esc | KeyCode::End | KeyCode::Char('G') if self.is_scrolled_back.get() => {
+                self.is_scrolled_back.set(false);
                 TuiWidgetEvent::EscapeKey
             }
             _ => return None,
         };
-        self.position.set(position);
         self.widget.transition(event);
         Some(Action::Nothing)
     }
@@ -231,11 +198,10 @@ impl Pane for LogPane {
     }
 
     fn key_hints(&self, _state: &State) -> Vec<KeyHint> {
-        let mut hints = match self.position.get().targets {
-            Targets::Hidden => vec![KeyHint::new("PgUp PgDn", "Scroll"), KeyHint::new("v", "Levels")],
-            Targets::Shown => {
-                vec![KeyHint::new("↑↓", "Source"), KeyHint::new("- +", "Levels"), KeyHint::new("v", "Hide sources")]
-            }
+        let mut hints = if self.shows_sources.get() {
+            vec![KeyHint::new("↑↓", "Source"), KeyHint::new("- +", "Levels"), KeyHint::new("v", "Hide sources")]
+        } else {
+            vec![KeyHint::new("PgUp PgDn", "Scroll"), KeyHint::new("v", "Levels")]
         };
         hints.push(KeyHint::new("Esc", "Back"));
         hints

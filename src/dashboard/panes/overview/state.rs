@@ -3,7 +3,6 @@
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::cursor;
 
-/// The pane that has the focus on the overview.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Focus(usize);
 

@@ -67,7 +67,6 @@ static KEYS: [Binding; 3] = [
     binding(&[KeyCode::BackTab, KeyCode::Up], "Shift-Tab ↑", "Focus the previous pane", act(Action::BesidePane(-1))),
 ];
 
-/// The overview.
 #[derive(Debug, Default)]
 pub(crate) struct OverviewPane {
     recovery: RecoverySummary,

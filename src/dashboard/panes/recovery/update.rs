@@ -27,7 +27,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose(FOLD_KEY), None) => table.toggle_fold(),
         (Action::Choose('d'), None) => open_selected(state, effects),
         (Action::Enter, None) => {
-            if matches!(table.selected_entry(), Some(RecoveryRow::Healthy | RecoveryRow::Minor)) {
+            if matches!(table.selected_entry, Some(RecoveryRow::Healthy | RecoveryRow::Minor)) {
                 table.toggle_fold();
             } else {
                 open_selected(state, effects);
@@ -65,7 +65,7 @@ fn on_detail(state: &mut State, action: &Action) -> bool {
 /// Opens the detail of the selected partition, or the whole text of any other row.
 fn open_selected(state: &mut State, effects: &mut Effects) {
     let table = &mut state.view.table;
-    match table.selected_entry() {
+    match table.selected_entry {
         Some(RecoveryRow::Partition(id)) => {
             table.select(id);
             state.view.detail = Some(PartitionDetail::new(id));
@@ -119,15 +119,6 @@ pub(crate) fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
     }
 }
 
-/// Opens the selected partition.
-pub(crate) fn enter(state: &mut State, effects: &mut Effects) {
-    state.view.detail = state.view.table.selected().map(PartitionDetail::new);
-    if let Some(detail) = &state.view.detail {
-        state.view.table.select(detail.log);
-    }
-    read_bytes(state, effects);
-}
-
 /// Opens the partition `name`, whichever pane is in front.
 pub(crate) fn jump(state: &mut State, name: &str, effects: &mut Effects) {
     let Some(id) = selection::find_log(name, state) else {
@@ -135,7 +126,7 @@ pub(crate) fn jump(state: &mut State, name: &str, effects: &mut Effects) {
         return;
     };
     state.view.pane = PaneId::Recovery;
-    if !state.view.table.order().contains(&id) {
+    if !state.view.table.order.contains(&id) {
         set_filter(state, "");
     }
     state.view.table.select(id);

@@ -4,11 +4,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::mpsc::UnboundedSender;
-
 use super::advice::error_text;
 use super::inspect::with_current_time;
-use super::message::{Message, spawn_event};
+use super::message::MessageSender;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedChange, TemporaryChange};
 use crate::dashboard::state::notice::NoticeLevel;
@@ -43,7 +41,7 @@ pub(crate) fn plan_change(
     context: &Arc<Context>,
     candidate: Option<BrokerCandidate>,
     request: AdminRequest,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let context = Arc::clone(context);
     spawn_planning(messages, move || {
@@ -58,21 +56,22 @@ pub(crate) fn plan_change(
 pub(crate) fn plan_balance(
     context: &Arc<Context>,
     candidate: Option<BrokerCandidate>,
-    (broker, throttle): (i32, Option<u64>),
-    messages: &UnboundedSender<Message>,
+    broker: i32,
+    throttle: Option<u64>,
+    messages: &MessageSender,
 ) {
     let context = Arc::clone(context);
     spawn_planning(messages, move || {
         with_cluster(&context, candidate, async |live| {
-            let pace = MoveLimits { throttle, ..MoveLimits::default() };
-            let plan = log_dirs::plan_balance(&live.client, broker, DEFAULT_TOLERANCE, pace).await?;
+            let limits = MoveLimits { throttle, ..MoveLimits::default() };
+            let plan = log_dirs::plan_balance(&live.client, broker, DEFAULT_TOLERANCE, limits).await?;
             store_and_check(live.admin(&context), plan.into()).await
         })
     });
 }
 
 /// Makes and stores the plan for the groups on a flow's target, in a thread.
-pub(crate) fn plan_failover(context: &Context, request: FailoverRequest, messages: &UnboundedSender<Message>) {
+pub(crate) fn plan_failover(context: &Context, request: FailoverRequest, messages: &MessageSender) {
     let context = with_current_time(context);
     spawn_planning(messages, move || {
         let plan = make_failover_plan(&context, &request)?.into();
@@ -82,10 +81,10 @@ pub(crate) fn plan_failover(context: &Context, request: FailoverRequest, message
 }
 
 fn spawn_planning(
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
     plan: impl FnOnce() -> Result<CheckedChange, OpError> + Send + 'static,
 ) {
-    spawn_event(messages, move || match plan() {
+    messages.spawn_event(move || match plan() {
         Ok(checked) => Event::ChangePlanned(Arc::new(checked)),
         Err(error) => Event::ChangeNotPlanned(one_line(&error)),
     });
@@ -113,27 +112,21 @@ pub(crate) fn apply_change(
     hash: String,
     folder: AdminFolder,
     is_lasting: bool,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let context = Arc::clone(context);
-    let listener = messages.clone();
-    spawn_event(messages, move || {
+    messages.spawn(move |messages| {
         let applied = find_plan(&context, folder, &hash)
-            .and_then(|plan| apply(&context, candidate.clone(), &plan, is_lasting, &listener));
-        let _ = listener.send(Message::Event(Event::ChangesListed(active_changes(&context))));
+            .and_then(|plan| apply(&context, candidate.clone(), &plan, is_lasting, messages));
+        messages.emit(Event::ChangesListed(active_changes(&context)));
         let result = applied.map_err(|error| one_line(&error)).map(|applied| {
             let done = result_lines(&applied);
-            if let Some(applied) = applied.change {
-                follow_freed(
-                    &context,
-                    candidate,
-                    Change { hash: hash.clone(), applied, done: done.clone() },
-                    &listener,
-                );
+            if let Some(change) = applied.change {
+                follow_freed(context, candidate, hash.clone(), change, done.clone(), messages);
             }
             done
         });
-        Event::ChangeEnded { hash, result }
+        messages.emit(Event::ChangeEnded { hash, result });
     });
 }
 
@@ -143,7 +136,7 @@ fn apply(
     candidate: Option<BrokerCandidate>,
     plan: &AdminPlan,
     is_lasting: bool,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) -> Result<AppliedPlan, OpError> {
     let live = client_for(context, candidate, plan)?;
     // A balance can take hours, and must not hold up other changes meanwhile.
@@ -151,7 +144,7 @@ fn apply(
         Some(Event::ChangeEnded { hash: plan.hash.clone(), result: Ok(vec![ResultLine::Done(BALANCING.to_owned())]) });
     let mut on_progress = |_: i64, _: Option<u64>| {
         if let Some(event) = started.take() {
-            let _ = messages.send(Message::Event(event));
+            messages.emit(event);
         }
     };
     let end = match plan.single_change().map(|change| &change.act) {
@@ -177,30 +170,23 @@ fn result_lines(applied: &AppliedPlan) -> Vec<ResultLine> {
     applied.result.lines.iter().cloned().chain(left.chain(reports).map(ResultLine::Done)).collect()
 }
 
-/// A change that was made just now.
-struct Change {
-    hash: String,
-    applied: AppliedChange,
-    done: Vec<ResultLine>,
-}
-
 /// Polls in a thread what a change frees, and finally reports why the other segments remain.
 fn follow_freed(
-    context: &Arc<Context>,
+    context: Arc<Context>,
     candidate: Option<BrokerCandidate>,
-    change: Change,
-    messages: &UnboundedSender<Message>,
+    hash: String,
+    change: AppliedChange,
+    done: Vec<ResultLine>,
+    messages: &MessageSender,
 ) {
-    if change.applied.measurable().is_none() {
+    if change.measurable().is_none() {
         return;
     }
-    let context = Arc::clone(context);
-    let messages = messages.clone();
-    std::thread::spawn(move || {
+    messages.spawn(move |messages| {
         let own = candidate.clone();
         let followed = with_cluster(&context, candidate, async |live| {
-            let plan = Arc::new(change.applied.plan.clone());
-            let watch = FreedWatch::begin(&live.client, &change.applied).await?;
+            let plan = Arc::new(change.plan.clone());
+            let watch = FreedWatch::begin(&live.client, &change).await?;
             let Some(watch) = watch else { return Ok(()) };
             let mut times = DeletionTimes::default();
             loop {
@@ -212,24 +198,21 @@ fn follow_freed(
                 };
                 let is_over = stays.is_some();
                 let freeing = Freeing {
-                    hash: change.hash.clone(),
+                    hash: hash.clone(),
                     plan: Arc::clone(&plan),
-                    done: change.done.clone(),
+                    done: done.clone(),
                     so_far: sample.so_far,
                     stays,
                 };
-                let reported = Event::ChangeFreed(Box::new(freeing), sample.brokers);
-                // The receiver is dropped when the dashboard ends.
-                if messages.send(Message::Event(reported)).is_err() || is_over {
+                messages.emit(Event::ChangeFreed(Box::new(freeing), sample.brokers));
+                if is_over || messages.is_closed() {
                     return Ok(());
                 }
                 tokio::time::sleep(FREED_POLL_PAUSE).await;
             }
         });
         if let Err(error) = followed {
-            let text = format!("Cannot measure the freed space: {}", one_line(&error));
-            let level = NoticeLevel::Warn;
-            let _ = messages.send(Message::Event(Event::Notice { level, text }));
+            messages.notify(NoticeLevel::Warn, format!("Cannot measure the freed space: {}", one_line(&error)));
         }
     });
 }
@@ -248,17 +231,15 @@ async fn why_segments_remain(
 }
 
 /// Reports the temporary changes in effect, from a thread.
-pub(crate) fn send_active_changes(context: &Arc<Context>, messages: &UnboundedSender<Message>) {
+pub(crate) fn send_active_changes(context: &Arc<Context>, messages: &MessageSender) {
     let context = Arc::clone(context);
-    let notices = messages.clone();
-    spawn_event(messages, move || {
+    messages.spawn(move |messages| {
         let dir = context.settings.state_dir.iter();
         let unreadable = dir.flat_map(|dir| AdminStore::new(&dir.value).unreadable());
         for text in unreadable.chain(apply_balance::reminders(&context)) {
-            let level = NoticeLevel::Warn;
-            let _ = notices.send(Message::Event(Event::Notice { level, text }));
+            messages.notify(NoticeLevel::Warn, text);
         }
-        Event::ChangesListed(active_changes(&context))
+        messages.emit(Event::ChangesListed(active_changes(&context)));
     });
 }
 
@@ -306,7 +287,6 @@ fn block_on<T>(future: impl Future<Output = T>) -> Result<T, OpError> {
     Ok(runtime()?.block_on(future))
 }
 
-/// Returns an error with its causes and hints in one line.
 fn one_line(error: &OpError) -> String {
     let text = error.in_one_line();
     error.hints.iter().fold(text, |text, hint| format!("{text} ({hint})"))
@@ -317,19 +297,17 @@ pub(crate) fn make_checklist(
     context: &Context,
     broker: Option<&Host>,
     request: ChecklistRequest,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let log_dirs: Vec<PathBuf> = broker.map_or_default(|broker| broker.log_dirs.clone());
     let context = with_current_time(context);
-    let listener = messages.clone();
-    spawn_event(messages, move || match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
+    messages.spawn(move |messages| match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
         Ok(checklist) => {
             if let Some(text) = checklist.written {
-                let level = NoticeLevel::Note;
-                let _ = listener.send(Message::Event(Event::Notice { level, text }));
+                messages.notify(NoticeLevel::Note, text);
             }
-            Event::Checklist(request, checklist.lines)
+            messages.emit(Event::Checklist(request, checklist.lines));
         }
-        Err(error) => Event::Notice { level: NoticeLevel::Error, text: error_text(&error) },
+        Err(error) => messages.notify(NoticeLevel::Error, error_text(&error)),
     });
 }

@@ -46,17 +46,17 @@ fn fill(view: &mut BytesView) -> Result<(), DiskError> {
     view.bytes.truncate(read);
     let skip = usize::try_from(view.position.0 - view.from.0).unwrap_or(0);
     let here = view.bytes.get(skip..).unwrap_or_default().to_vec();
-    view.fields = match suffix(&view.file) {
-        "log" => batch_fields(file, view, &here),
-        "index" => offset_index_fields(&here),
-        "timeindex" => time_index_fields(&here),
+    view.fields = match view.file.extension().and_then(|suffix| suffix.to_str()) {
+        Some("log") => batch_fields(file, view, &here),
+        Some("index") if let Some(entry) = offset_index::decode(&here).next() => {
+            vec![field("relativeOffset", entry.relative_offset), field("position", entry.position)]
+        }
+        Some("timeindex") if let Some(entry) = time_index::decode(&here).next() => {
+            vec![field("timestamp", entry.timestamp.rfc3339()), field("relativeOffset", entry.relative_offset)]
+        }
         _ => Vec::new(),
     };
     Ok(())
-}
-
-fn suffix(path: &Path) -> &str {
-    path.extension().and_then(|suffix| suffix.to_str()).unwrap_or_default()
 }
 
 fn field(name: &'static str, value: impl std::fmt::Display) -> DecodedField {
@@ -78,7 +78,6 @@ fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Decoded
     let Some(header) = BatchHeader::decode(here) else {
         return vec![wrong("bytes left", left, "(too few for a batch header)")];
     };
-    let length = field("batchLength", header.batch_length);
     let size = header.size();
     let length = if header.batch_length < 49 {
         wrong("batchLength", header.batch_length, "(too small)")
@@ -86,7 +85,7 @@ fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Decoded
         let text = format!("(needs {size} bytes, but {left} are left)");
         wrong("batchLength", header.batch_length, text)
     } else {
-        length
+        field("batchLength", header.batch_length)
     };
     vec![
         field("baseOffset", header.base_offset),
@@ -138,20 +137,6 @@ fn attributes(header: &BatchHeader) -> String {
         }
     }
     flags.join(", ")
-}
-
-fn offset_index_fields(here: &[u8]) -> Vec<DecodedField> {
-    let Some(entry) = offset_index::decode(here).next() else {
-        return Vec::new();
-    };
-    vec![field("relativeOffset", entry.relative_offset), field("position", entry.position)]
-}
-
-fn time_index_fields(here: &[u8]) -> Vec<DecodedField> {
-    let Some(entry) = time_index::decode(here).next() else {
-        return Vec::new();
-    };
-    vec![field("timestamp", entry.timestamp.rfc3339()), field("relativeOffset", entry.relative_offset)]
 }
 
 #[cfg(test)]

@@ -6,11 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use tokio::sync::mpsc::UnboundedSender;
-
 use super::advice::{Offered, error_text};
 use super::host_watch::RuleDigest;
-use super::message::{CheckMessage, Message, Reported};
+use super::message::{CheckMessage, Message, MessageSender, Reported};
 use super::planning::WorkerHandle;
 use crate::check::health::facts::ClusterBasis;
 use crate::dashboard::event::Event;
@@ -60,7 +58,7 @@ pub(crate) struct CheckWorker {
     pub(crate) spared: BTreeSet<String>,
     /// What the operator has confirmed, while krescue takes a series of steps by itself.
     pub(crate) consent: Option<Consent>,
-    pub(crate) messages: UnboundedSender<Message>,
+    pub(crate) messages: MessageSender,
     pub(crate) is_cancelled: Arc<AtomicBool>,
 }
 
@@ -146,9 +144,7 @@ impl CheckWorker {
             if is_shown {
                 let events = first.into_iter().chain(handle.events().try_iter());
                 let mut events: Vec<Event> = events.map(Event::Work).collect();
-                let progress = handle.progress();
-                let at = now();
-                events.push(Event::Progress { progress, at });
+                events.push(Event::Progress { progress: handle.progress(), at: now() });
                 self.send(CheckMessage::Progress(events));
             }
             if has_ended {
@@ -158,8 +154,7 @@ impl CheckWorker {
     }
 
     fn send(&self, message: CheckMessage) {
-        // Sending fails only after the dashboard has closed.
-        let _ = self.messages.send(Message::Check(self.id, message));
+        self.messages.send(Message::Check(self.id, message));
     }
 }
 

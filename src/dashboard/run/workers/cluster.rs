@@ -7,10 +7,9 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
-use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
-use super::message::Message;
+use super::message::MessageSender;
 use crate::check::cluster_facts::ClusterFacts;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::replicas::state::StoredReplicas;
@@ -59,7 +58,7 @@ impl ClusterWatch {
         context: &Arc<Context>,
         candidate: Option<BrokerCandidate>,
         host: Option<&Host>,
-        messages: &UnboundedSender<Message>,
+        messages: &MessageSender,
     ) -> Self {
         let (demand, demands) = watch::channel(Demand::default());
         let sampler = Sampler {
@@ -69,8 +68,7 @@ impl ClusterWatch {
             live: None,
             snapshot: host.filter(|host| host.broker_state.is_down()).map_or_default(|host| host.disk().clone()),
         };
-        let messages = messages.clone();
-        std::thread::spawn(move || run(sampler, &messages, demands));
+        messages.spawn(move |messages| run(sampler, messages, demands));
         Self { demand }
     }
 
@@ -103,8 +101,7 @@ impl Drop for ClusterWatch {
 
 /// Samples the cluster until the dashboard ends. The metadata log on disk (`stored`) stands in for a stopped broker or
 /// a failed request, until the brokers first answer.
-fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: watch::Receiver<Demand>) {
-    let send = |event: Event| messages.send(Message::Event(event)).is_ok();
+fn run(mut sampler: Sampler, messages: &MessageSender, mut demands: watch::Receiver<Demand>) {
     let lost = |cause: String| Event::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
     let is_stopped = sampler.candidate.as_ref().is_some_and(|candidate| candidate.pid.is_none());
@@ -115,10 +112,7 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
     let mut is_stored_wanted = is_stopped || is_controller;
     let runtime = match runtime() {
         Ok(runtime) => runtime,
-        Err(error) => {
-            send(lost(error.to_string()));
-            return;
-        }
+        Err(error) => return messages.emit(lost(error.to_string())),
     };
     runtime.block_on(async {
         // An earlier thread may have reported hidden topics, so the first answer is always sent.
@@ -131,8 +125,8 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
             }
             let is_refresh = std::mem::replace(&mut refreshes, demand.refreshes) != demand.refreshes;
             let answer = sampler.sample(demand, is_refresh).await;
-            // Another thread has taken over, with another login.
-            if demands.has_changed().is_err() {
+            // Another thread has taken over with another login, or the dashboard has closed.
+            if demands.has_changed().is_err() || messages.is_closed() {
                 return;
             }
             let (pause, event) = match answer {
@@ -142,7 +136,7 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
                     // This goes first, so that no frame shows the visible replicas as all in sync.
                     if reported.as_ref() != Some(&hidden) {
                         reported = Some(hidden.clone());
-                        send(Event::HiddenTopics(hidden));
+                        messages.emit(Event::HiddenTopics(hidden));
                     }
                     (pause_after(&facts.rows), Some(Event::Cluster(Box::new(facts))))
                 }
@@ -156,8 +150,8 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
                     (PAUSE, Some(lost(error.in_one_line())))
                 }
             };
-            if event.is_some_and(|event| !send(event)) {
-                return;
+            if let Some(event) = event {
+                messages.emit(event);
             }
             let _ = tokio::time::timeout(pause, demands.changed()).await;
         }
@@ -214,7 +208,7 @@ impl StoredWatch {
         context: Arc<Context>,
         candidate: BrokerCandidate,
         known: Option<Arc<MetadataImage>>,
-        messages: UnboundedSender<Message>,
+        messages: MessageSender,
     ) -> Self {
         let (requests, receiver) = channel();
         Self { requests, unstarted: Some(StoredReader { context, candidate, known, messages, requests: receiver }) }
@@ -233,7 +227,7 @@ struct StoredReader {
     context: Arc<Context>,
     candidate: BrokerCandidate,
     known: Option<Arc<MetadataImage>>,
-    messages: UnboundedSender<Message>,
+    messages: MessageSender,
     requests: Receiver<bool>,
 }
 
@@ -274,11 +268,11 @@ impl StoredReader {
                 let facts = ClusterFacts::of_image(image, if is_whole { None } else { node_id }, node_id);
                 is_outdated = false;
                 due = Instant::now() + pause_after(&facts.rows).saturating_sub(REQUEST_SLACK);
-                self.send(Event::StoredReplicas(Arc::new(StoredReplicas { facts })));
+                self.messages.emit(Event::StoredReplicas(Arc::new(StoredReplicas { facts })));
             }
             if let Some(sampler) = &mut sampler {
                 let voters = follower.as_ref().map_or_default(MetadataFollower::voters);
-                self.send(Event::ControllerSampled(Arc::new(sampler.sample(MetadataView { image, voters }))));
+                self.messages.emit(Event::ControllerSampled(Arc::new(sampler.sample(MetadataView { image, voters }))));
             }
         }
     }
@@ -286,11 +280,6 @@ impl StoredReader {
     fn controller_sampler(&self) -> Option<ControllerSampler> {
         let host = Host::open_in_any_state(&self.context, self.candidate.clone(), HostAccess::POLL).ok()?;
         Some(ControllerSampler::of(&host))
-    }
-
-    fn send(&self, event: Event) {
-        // Sending fails only after the dashboard has closed.
-        let _ = self.messages.send(Message::Event(event));
     }
 }
 

@@ -101,17 +101,11 @@ impl RuleDigest {
         let run = check_rules(host);
         let serious = run.problems.iter().filter(|problem| problem.finding.severity > Severity::Routine);
         let key = |problem: &Problem| {
-            (
-                problem.finding.code,
-                problem.finding.severity,
-                problem.dir.clone(),
-                // The problems of a systemd unit all have one code, so only their texts tell them apart.
-                if problem.kind == ProblemKind::Unit {
-                    Some(problem.finding.text.clone())
-                } else {
-                    problem.partition.clone()
-                },
-            )
+            let finding = &problem.finding;
+            // The problems of a systemd unit all have one code, so only their texts tell them apart.
+            let is_of_unit = problem.kind == ProblemKind::Unit;
+            let subject = if is_of_unit { Some(finding.text.clone()) } else { problem.partition.clone() };
+            (finding.code, finding.severity, problem.dir.clone(), subject)
         };
         Self { problems: serious.map(key).collect(), last_stop: run.last_stop }
     }

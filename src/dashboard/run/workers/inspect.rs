@@ -4,11 +4,9 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use tokio::sync::mpsc::UnboundedSender;
-
 use super::host_watch::{Modified, reread};
 use super::log_view;
-use super::message::Message;
+use super::message::{Message, MessageSender};
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
@@ -69,7 +67,7 @@ pub(crate) fn inspect(
     candidate: BrokerCandidate,
     purpose: InspectionPurpose,
     id: u64,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let worker = InspectionThread { context: Arc::clone(context), purpose, id, messages: messages.clone() };
     std::thread::spawn(move || {
@@ -86,7 +84,7 @@ struct InspectionThread {
     context: Arc<Context>,
     purpose: InspectionPurpose,
     id: u64,
-    messages: UnboundedSender<Message>,
+    messages: MessageSender,
 }
 
 impl InspectionThread {
@@ -123,9 +121,7 @@ impl InspectionThread {
         if let Some(process) = broker_process(host.broker_state.pid())
             && let Some(at) = launched_at(&host, process)
         {
-            let pid = Some(process.pid);
-            let phase = LifecyclePhase::Launching(at);
-            self.emit(Event::Lifecycle(Lifecycle { pid, phase }));
+            self.emit(Event::Lifecycle(Lifecycle { pid: Some(process.pid), phase: LifecyclePhase::Launching(at) }));
         }
         self.send(Message::Inspected(Arc::clone(&host)));
         self.emit(Event::Opened(Box::new(facts)));
@@ -146,7 +142,7 @@ impl InspectionThread {
         }
         if let Some(job) = job {
             // A newer inspection does not look for jobs, so this message must not be ignored.
-            let _ = self.messages.send(job);
+            self.messages.send(job);
         }
         if let Ok(listed) = listed
             && !is_job_running
@@ -173,8 +169,7 @@ impl InspectionThread {
     }
 
     fn send(&self, item: Message) {
-        // Sending fails only after the dashboard has closed.
-        let _ = self.messages.send(Message::Inspection(self.id, Box::new(item)));
+        self.messages.send(Message::Inspection(self.id, Box::new(item)));
     }
 }
 
@@ -182,41 +177,34 @@ impl InspectionThread {
 pub(crate) fn inspect_for_scan(
     context: &Arc<Context>,
     candidate: BrokerCandidate,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let context = Arc::clone(context);
-    let messages = messages.clone();
-    std::thread::spawn(move || {
+    messages.spawn(move |messages| {
         let host = Host::open(&context, candidate, HostAccess::PLAN_WITH_METADATA).map(|host| {
             if let Some(finding) = host.cluster_error() {
-                let level = match finding.severity {
-                    Severity::Routine => NoticeLevel::Note,
-                    _ => NoticeLevel::Warn,
-                };
-                let text = finding.text.clone();
-                let _ = messages.send(Message::Event(Event::Notice { level, text }));
+                let level = if finding.severity == Severity::Routine { NoticeLevel::Note } else { NoticeLevel::Warn };
+                messages.notify(level, finding.text.clone());
             }
             Arc::new(host)
         });
-        let _ = messages.send(Message::ReadyToScan(host.map_err(|error| error.to_string())));
+        messages.send(Message::ReadyToScan(host.map_err(|error| error.to_string())));
     });
 }
 
-/// Looks whether the broker is running, in a thread. With `compares`, it also looks whether its files were modified.
+/// Checks whether the broker is running, in a thread. With `compares`, it also checks whether its files were modified.
 pub(crate) fn poll_broker_state(
     candidate: &BrokerCandidate,
     host: Option<&Arc<Host>>,
     compares: bool,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let candidate = candidate.clone();
     let host = host.cloned();
-    let messages = messages.clone();
-    std::thread::spawn(move || {
+    messages.spawn(move |messages| {
         let is_running = host.as_ref().is_some_and(|host| !host.broker_state.is_down());
         let broker_state = host.map(|host| crate::host::broker_state_of(&host.candidate, &host.guarded));
-        let _ =
-            messages.send(Message::Presence(broker_state, compares.then(|| Modified::read(&candidate, is_running))));
+        messages.send(Message::Presence(broker_state, compares.then(|| Modified::read(&candidate, is_running))));
     });
 }
 
@@ -227,7 +215,6 @@ fn job_message(context: &Context, last: JobSummary) -> Option<Message> {
         JobState::Killed => Some(Message::Event(Event::JobKilled(KilledJob {
             job: last.id.to_string(),
             act: find_plan(context, &last.spec.plan).ok().map(|stored| stored.plan.act),
-            plan: last.spec.plan,
             undoes: last.spec.undoes,
             at: now(),
         }))),

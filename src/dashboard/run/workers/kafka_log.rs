@@ -4,9 +4,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
-use tokio::sync::mpsc::UnboundedSender;
-
-use super::message::Message;
+use super::message::MessageSender;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::kafka_log::state::{LogRead, ShownLog};
 use crate::host::Host;
@@ -30,13 +28,9 @@ pub(crate) struct KafkaLogWatch {
 
 impl KafkaLogWatch {
     /// Starts the thread, which waits for [`Self::follow`].
-    pub(crate) fn start(messages: &UnboundedSender<Message>) -> Self {
+    pub(crate) fn start(messages: &MessageSender) -> Self {
         let (hosts, receiver) = channel();
-        let messages = messages.clone();
-        std::thread::spawn(move || {
-            // Sending fails only after the dashboard has closed.
-            watch(&receiver, |read| drop(messages.send(Message::Event(Event::KafkaLog(read)))));
-        });
+        messages.spawn(move |messages| watch(&receiver, |read| messages.emit(Event::KafkaLog(read))));
         Self { hosts }
     }
 
@@ -46,7 +40,6 @@ impl KafkaLogWatch {
     }
 }
 
-/// The log that is being followed.
 struct OpenLog {
     place: LogLocation,
     follower: LogFollower,

@@ -12,6 +12,7 @@ use crate::check::health::facts::ClusterBasis;
 use crate::check::report::HostReport;
 use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::BrokerAdvice;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::engine::JobId;
 use crate::host::{BrokerCandidate, Host};
 use crate::ops::check::Bans;
@@ -20,7 +21,6 @@ use crate::present::facts::LogDirOverview;
 
 /// What a thread reports to the event loop.
 pub(crate) enum Message {
-    /// An event for the state.
     Event(Event),
     /// A message from the inspection with this number.
     Inspection(u64, Box<Message>),
@@ -47,7 +47,6 @@ pub(crate) enum Message {
     JobRuns(JobId),
 }
 
-/// What the check reports.
 pub(crate) enum CheckMessage {
     Progress(Vec<Event>),
     /// A summary of the preflight rules' results, to compare later runs with, and the number of files that a run lists.
@@ -71,11 +70,35 @@ pub(crate) struct Reported {
     pub(crate) basis: Option<ClusterBasis>,
 }
 
-/// Makes an event in a thread of its own, and sends it.
-pub(crate) fn spawn_event(messages: &UnboundedSender<Message>, make: impl FnOnce() -> Event + Send + 'static) {
-    let messages = messages.clone();
-    std::thread::spawn(move || {
-        // Sending fails only after the dashboard has closed.
-        let _ = messages.send(Message::Event(make()));
-    });
+/// The way from a thread to the event loop. What is sent after the dashboard has closed is dropped.
+#[derive(Clone)]
+pub(crate) struct MessageSender(pub(crate) UnboundedSender<Message>);
+
+impl MessageSender {
+    pub(crate) fn send(&self, message: Message) {
+        let _ = self.0.send(message);
+    }
+
+    pub(crate) fn emit(&self, event: Event) {
+        self.send(Message::Event(event));
+    }
+
+    pub(crate) fn notify(&self, level: NoticeLevel, text: String) {
+        self.emit(Event::Notice { level, text });
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.0.is_closed()
+    }
+
+    /// Runs `work` in a thread of its own.
+    pub(crate) fn spawn(&self, work: impl FnOnce(&Self) + Send + 'static) {
+        let messages = self.clone();
+        std::thread::spawn(move || work(&messages));
+    }
+
+    /// Makes an event in a thread of its own, and sends it.
+    pub(crate) fn spawn_event(&self, make: impl FnOnce() -> Event + Send + 'static) {
+        self.spawn(move |messages| messages.emit(make()));
+    }
 }

@@ -9,15 +9,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
-use tokio::sync::mpsc::UnboundedSender;
-
 use super::advice::{Offered, error_text, refused};
 use super::inspect::{Opened, with_current_time};
-use super::message::Message;
+use super::message::{Message, MessageSender};
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::free_space::state::FreeFacts;
 use crate::dashboard::forms::submission::{FormResult, Submission};
-use crate::dashboard::state::advice::{PlanFacts, Refused, RepairChoices};
+use crate::dashboard::state::advice::{PlanFacts, Refused};
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
 use crate::host::{Host, HostAccess, chosen_node};
@@ -67,7 +65,7 @@ pub(crate) struct PlanningWorker {
     /// The scan of the automatic check.
     pub(crate) scan: Option<Arc<RecoveryPlan>>,
     pub(crate) is_cancelled: Arc<AtomicBool>,
-    pub(crate) messages: UnboundedSender<Message>,
+    pub(crate) messages: MessageSender,
 }
 
 impl PlanningWorker {
@@ -124,10 +122,8 @@ impl PlanningWorker {
             PreparedPlan::Shown { plan, hash } => (*plan, hash, Some(unstored_cause(context))),
         };
         let gate = if has_work(&plan) {
-            Some(
-                gate::check_plan(context, &host, &plan, false)
-                    .map_err(|refusal| self.refused(&host, &request, &refusal)),
-            )
+            let answer = gate::check_plan(context, &host, &plan, false);
+            Some(answer.map_err(|refusal| self.refused(&host, &request, &refusal)))
         } else {
             None
         };
@@ -135,7 +131,7 @@ impl PlanningWorker {
             gate,
             backup: backup_evidence(context, &plan),
             copy: move_text::of_plan(&plan),
-            arguments: Some(arguments(context, &host, &request)),
+            arguments: Some(request.arguments(&naming_the_broker(context, &host))),
             ..PlanFacts::of_loss(&hash, prepared.loss)
         })));
         let plan = Arc::new(plan);
@@ -175,7 +171,7 @@ impl PlanningWorker {
         };
         let is_wanted = |log: &PartitionPlan| dir_names.contains(&log.dir_name);
         let repairs = repair_options((context, &host), (&scan, base), is_wanted, planner.observer)?;
-        self.answer(FormResult::Choices(RepairChoices(repairs)));
+        self.answer(FormResult::Choices(repairs));
         Ok(())
     }
 
@@ -222,8 +218,7 @@ impl PlanningWorker {
 
     fn send(&self, message: Message) {
         if !self.is_cancelled.load(Ordering::Relaxed) {
-            // The receiver is gone once the dashboard has closed.
-            let _ = self.messages.send(message);
+            self.messages.send(message);
         }
     }
 }
@@ -268,8 +263,7 @@ impl Observer for ProgressReporter<'_> {
         let sizes = sizes.filter(|finding| finding.code == FindingCode::Volume && !is_by_retention).cloned();
         let why_empty = if read.selection.is_empty() { read.shortfall_text() } else { None };
         for text in warnings.into_iter().chain(sizes.chain(too_full).map(|finding| finding.text)).chain(why_empty) {
-            let level = NoticeLevel::Warn;
-            self.0.emit(Event::Notice { level, text });
+            self.0.emit(Event::Notice { level: NoticeLevel::Warn, text });
         }
         Ok(())
     }
@@ -303,13 +297,7 @@ fn is_beside_broker(host: &Host, request: &CleanupRequest) -> bool {
         && dirs_of_volume(host, request.on.as_deref()).is_ok_and(|dirs| check_dirs_offline(host, &dirs).is_ok())
 }
 
-/// Returns the arguments of the command that makes the plan of `request`. They select the open broker, even on a host
-/// with several.
-fn arguments(context: &Context, host: &Host, request: &Request) -> Vec<String> {
-    request.arguments(&naming_the_broker(context, host))
-}
-
-/// Returns the options of a command that selects the open broker.
+/// Returns the options of a command that selects the open broker, even on a host with several.
 pub(crate) fn naming_the_broker(context: &Context, host: &Host) -> Context {
     let mut context = context.clone();
     if chosen_node().is_none()
@@ -333,13 +321,12 @@ pub(crate) fn offer_cleanup(
     opened: Opened,
     dir: PathBuf,
     amount: WantedSpace,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let context = with_current_time(context);
-    let messages = messages.clone();
-    std::thread::spawn(move || {
-        if let Err(error) = send_offer(&context, &opened, &dir, amount, &messages) {
-            let _ = messages.send(Message::Event(Event::FreeOffer(Err(error.in_one_line()))));
+    messages.spawn(move |messages| {
+        if let Err(error) = send_offer(&context, &opened, &dir, amount, messages) {
+            messages.emit(Event::FreeOffer(Err(error.in_one_line())));
         }
     });
 }
@@ -351,13 +338,13 @@ fn send_offer(
     opened: &Opened,
     dir: &Path,
     amount: WantedSpace,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) -> Result<(), OpError> {
     // The list must be that of the command line, which reads the metadata log and asks the cluster.
     let host = opened.for_plan(context, HostAccess::PLAN_WITH_METADATA)?;
     let facts = free_facts(context, &host, dir, amount)?;
     let is_live = facts.live.is_some();
-    let _ = messages.send(Message::Event(Event::FreeFacts(Box::new(facts))));
+    messages.emit(Event::FreeFacts(Box::new(facts)));
     if is_live {
         return Ok(());
     }
@@ -372,10 +359,10 @@ fn send_offer(
     let mut offer = cleanup.offer(context, host, &made, dir);
     offer.at = now();
     let candidates = Arc::new(cleanup.candidates(host, &made, dir));
-    let _ = messages.send(Message::Event(Event::CleanupCandidates(candidates)));
-    let _ = messages.send(Message::Event(Event::FreeOffer(Ok(Arc::new(offer.clone())))));
+    messages.emit(Event::CleanupCandidates(candidates));
+    messages.emit(Event::FreeOffer(Ok(Arc::new(offer.clone()))));
     cleanup.add_manual_remedies(context, host, &mut offer);
-    let _ = messages.send(Message::Event(Event::ManualRemedies(Box::new(offer))));
+    messages.emit(Event::ManualRemedies(Box::new(offer)));
     Ok(())
 }
 

@@ -2,11 +2,9 @@
 
 use std::sync::Arc;
 
-use tokio::sync::mpsc::UnboundedSender;
-
 use super::admin::with_cluster;
 use super::inspect::Opened;
-use super::message::{Message, spawn_event};
+use super::message::MessageSender;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::host::{Host, HostBrokerState};
@@ -23,14 +21,13 @@ pub(crate) fn read_retention(
     context: &Arc<Context>,
     opened: Opened,
     sampled: Option<Arc<RetentionFacts>>,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let context = Arc::clone(context);
-    let listener = messages.clone();
-    spawn_event(messages, move || {
+    messages.spawn(move |messages| {
         let host = opened.for_pane(&context);
-        let _ = listener.send(Message::Event(Event::BackupPlace(backup_place(&context, &host))));
-        let is_wanted = || !listener.is_closed();
+        messages.emit(Event::BackupPlace(backup_place(&context, &host)));
+        let is_wanted = || !messages.is_closed();
         let (answer, failure) = match &host.broker_state {
             HostBrokerState::Down | HostBrokerState::Unknown { .. } if context.bootstrap.is_none() => (None, None),
             _ => match ask(&context, &host) {
@@ -40,14 +37,12 @@ pub(crate) fn read_retention(
         };
         let earlier: Vec<_> = sampled.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts).collect();
         let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Since(&earlier), &is_wanted);
-        Event::Retention(
-            read.map(|mut read| {
-                read.sources.silence = failure;
-                add_cleaner_facts(&host, &mut read.host);
-                Arc::new(facts(&context, read))
-            })
-            .map_err(|error| error.to_string()),
-        )
+        let read = read.map(|mut read| {
+            read.sources.silence = failure;
+            add_cleaner_facts(&host, &mut read.host);
+            Arc::new(facts(&context, read))
+        });
+        messages.emit(Event::Retention(read.map_err(|error| error.to_string())));
     });
 }
 

@@ -136,11 +136,8 @@ pub(crate) fn run_service(
             }
         }
         let command = control::command(host, action).ok_or_else(|| OpError::refused("the broker has no service"))?;
-        control::run(
-            context,
-            host,
-            &ServiceOrder { action, command, verdict: format!("{verdict}, as a step of a route") },
-        )
+        let order = ServiceOrder { action, command, verdict: format!("{verdict}, as a step of a route") };
+        control::run(context, host, &order)
     };
     run().map_or_else(|error| failed(&error), |_| RouteEvent::ServiceRan(action))
 }

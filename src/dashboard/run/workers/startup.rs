@@ -6,9 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use tokio::sync::mpsc::UnboundedSender;
-
-use super::message::Message;
+use super::message::MessageSender;
 use crate::dashboard::event::Event;
 use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
 use crate::dashboard::state::notice::NoticeLevel;
@@ -38,30 +36,23 @@ impl StartupObserver {
         context: &Arc<Context>,
         host: &Arc<Host>,
         bans: Option<Bans>,
-        messages: &UnboundedSender<Message>,
+        messages: &MessageSender,
     ) -> Option<Self> {
         if simulation::is_active() && host.broker_state.is_running() {
             let messages = messages.clone();
-            simulation::watch_startup(move |startup| {
-                drop(messages.send(Message::Event(Event::Boot(Box::new(startup)))));
-            });
+            simulation::watch_startup(move |startup| messages.emit(Event::Boot(Box::new(startup))));
         }
         let process = broker_process(host.broker_state.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
         let observer = Self { process, stop: Arc::clone(&stop) };
         let context = Arc::clone(context);
         let host = Arc::clone(host);
-        let messages = messages.clone();
         let [has_ended, has_failed] = [false; 2].map(|is_set| Arc::new(AtomicBool::new(is_set)));
-        watch_lifecycle(process, Arc::clone(&host), [&has_ended, &has_failed, &stop].map(Arc::clone), messages.clone());
-        std::thread::spawn(move || {
-            // The receiver is dropped when the dashboard ends.
-            let send = |event: Event| drop(messages.send(Message::Event(event)));
+        watch_lifecycle(process, Arc::clone(&host), [&has_ended, &has_failed, &stop].map(Arc::clone), messages);
+        messages.spawn(move |messages| {
             let checks = messages.clone();
             let checker = Cell::new(launched_at(&host, process).map(|_| {
-                StartupChecker::start(&context, &host, bans, move |check| {
-                    drop(checks.send(Message::Event(Event::StartupChecked(check))));
-                })
+                StartupChecker::start(&context, &host, bans, move |check| checks.emit(Event::StartupChecked(check)))
             }));
             let watch = BackgroundWatch {
                 context: &context,
@@ -75,20 +66,17 @@ impl StartupObserver {
                     // After a fatal error, Kafka shuts down for seconds without a signal.
                     let is_fatal = matches!(&report.end, Some(StartupEnd::Died { cause }) if !is_hang(cause));
                     has_failed.store(is_fatal, Ordering::Relaxed);
-                    send(Event::Boot(Box::new(report.clone())));
+                    messages.emit(Event::Boot(Box::new(report.clone())));
                 },
             };
             if let Err(error) = watch.run() {
-                let text = format!("Cannot read the broker's server log: {error}");
-                let level = NoticeLevel::Warn;
-                send(Event::Notice { level, text });
+                messages.notify(NoticeLevel::Warn, format!("Cannot read the broker's server log: {error}"));
             }
             has_ended.store(true, Ordering::Relaxed);
         });
         Some(observer)
     }
 
-    /// Checks whether this process is the watched one.
     pub(crate) fn watches(&self, pid: Option<u32>) -> bool {
         pid.and_then(|pid| ProcessIdentity::of(Path::new("/proc"), pid)) == Some(self.process)
     }
@@ -99,9 +87,9 @@ fn watch_lifecycle(
     process: ProcessIdentity,
     host: Arc<Host>,
     [has_ended, has_failed, stop]: [Arc<AtomicBool>; 3],
-    messages: UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
-    std::thread::spawn(move || {
+    messages.spawn(move |messages| {
         let launched_at = launched_at(&host, process);
         let mut watch = ShutdownWatch::new(process);
         let mut last = None;
@@ -113,8 +101,7 @@ fn watch_lifecycle(
                 (false, ..) => LifecyclePhase::Running,
             };
             if last.replace(phase) != Some(phase) {
-                let event = Event::Lifecycle(Lifecycle { pid: Some(process.pid), phase });
-                drop(messages.send(Message::Event(event)));
+                messages.emit(Event::Lifecycle(Lifecycle { pid: Some(process.pid), phase }));
             }
             std::thread::sleep(SHUTDOWN_INTERVAL);
         }

@@ -7,10 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use tokio::sync::mpsc::UnboundedSender;
-
 use super::inspect::{Opened, with_current_time};
-use super::message::{Message, spawn_event};
+use super::message::MessageSender;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::volumes::state::ROTATED_LOGS;
 use crate::disk::{RealStorage, TreeUsage};
@@ -31,23 +29,17 @@ use crate::terms::Timestamp;
 /// The shortest time between two reports of a walk's progress.
 const REPORT_INTERVAL: Duration = Duration::from_millis(150);
 
-/// Sends facts to the state. Sending fails only after the dashboard has ended.
-fn send(messages: &UnboundedSender<Message>, event: Event) {
-    let _ = messages.send(Message::Event(event));
-}
-
 /// Walks all log dirs in a thread, and reports the usage as it is counted.
 pub(crate) fn read_volumes(
     context: &Arc<Context>,
     opened: Opened,
     failures: &Arc<Mutex<FailureLog>>,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let context = with_current_time(context);
-    let messages = messages.clone();
     let failures = Arc::clone(failures);
-    send(&messages, Event::ProjectionBegun);
-    std::thread::spawn(move || {
+    messages.emit(Event::ProjectionBegun);
+    messages.spawn(move |messages| {
         let host = opened.for_pane(&context);
 
         let facts = {
@@ -55,11 +47,11 @@ pub(crate) fn read_volumes(
             usage::reinspect_volumes(&host, &mut failures)
         };
         let mut walk = Walk::new(&context, facts);
-        send(&messages, Event::StoredUsage(walk.samples.clone()));
-        let mut next_report = send_progress(&walk, &messages);
+        messages.emit(Event::StoredUsage(walk.samples.clone()));
+        let mut next_report = send_progress(&walk, messages);
         walk.run(host.disk(), |walk| {
             if Instant::now() >= next_report {
-                next_report = send_progress(walk, &messages);
+                next_report = send_progress(walk, messages);
             }
             if messages.is_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
@@ -68,13 +60,13 @@ pub(crate) fn read_volumes(
             facts.usage.is_whole = true;
         }
         let proved = reclaimable(&context, &host, &walk.facts);
-        send(&messages, Event::Reclaimable(proved));
-        send_progress(&walk, &messages);
+        messages.emit(Event::Reclaimable(proved));
+        send_progress(&walk, messages);
         let dirs = walk.facts.into_iter().map(|facts| facts.dir);
-        send(&messages, measure(dirs, with_current_time(&context).now));
+        messages.emit(measure(dirs, with_current_time(&context).now));
         let (pressures, past) = read_pressures_and_past(&context, &host, Examine::Once);
-        send(&messages, Event::VolumesPast(past));
-        send(&messages, Event::Pressures(pressures));
+        messages.emit(Event::VolumesPast(past));
+        messages.emit(Event::Pressures(pressures));
     });
 }
 
@@ -87,10 +79,10 @@ pub(crate) fn list_files(
     volumes: Option<&VolumesFacts>,
     dir: PathBuf,
     name: String,
-    messages: &UnboundedSender<Message>,
+    messages: &MessageSender,
 ) {
     let dirs = walked_dirs(volumes);
-    spawn_event(messages, move || {
+    messages.spawn_event(move || {
         let files = if is_outside_dir(name.as_ref()) {
             let real: Vec<_> = dirs.iter().filter_map(|dir| dir.canonicalize().ok()).collect();
             list_outside(name.as_ref(), &real).map_err(|error| error.to_string())
@@ -102,10 +94,10 @@ pub(crate) fn list_files(
 }
 
 /// Measures the free space of all log dirs in a thread.
-pub(crate) fn sample_volumes(context: &Context, volumes: Option<&VolumesFacts>, messages: &UnboundedSender<Message>) {
+pub(crate) fn sample_volumes(context: &Context, volumes: Option<&VolumesFacts>, messages: &MessageSender) {
     let dirs = walked_dirs(volumes);
     let at = with_current_time(context).now;
-    spawn_event(messages, move || measure(dirs.into_iter(), at));
+    messages.spawn_event(move || measure(dirs.into_iter(), at));
 }
 
 fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> Event {
@@ -114,10 +106,10 @@ fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> Event {
 }
 
 /// Sends what the walk has counted so far. Returns when the next report is due.
-fn send_progress(walk: &Walk, messages: &UnboundedSender<Message>) -> Instant {
+fn send_progress(walk: &Walk, messages: &MessageSender) -> Instant {
     let begun = Instant::now();
     let facts = VolumesFacts { report: walk.report(100), dirs_done: walk.done, dirs_total: walk.total, at: now() };
-    send(messages, Event::Volumes(Ok(Arc::new(facts))));
+    messages.emit(Event::Volumes(Ok(Arc::new(facts))));
     // A report that takes long to build is sent less often.
     Instant::now() + REPORT_INTERVAL + begun.elapsed() * 4
 }

@@ -3,10 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use tokio::sync::mpsc::UnboundedSender;
-
 use super::inspect::with_current_time;
-use super::message::{Message, spawn_event};
+use super::message::MessageSender;
 use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::logs::{PartitionDir, VerifyScope};
@@ -57,7 +55,6 @@ impl RunningScan {
         Ok(Self { handle, purpose })
     }
 
-    /// Returns the kind of work.
     pub(crate) fn kind(&self) -> WorkKind {
         match self.purpose {
             ScanPurpose::Verify(_) => WorkKind::Verify,
@@ -73,7 +70,6 @@ impl RunningScan {
         events
     }
 
-    /// Checks whether the plan is ready.
     pub(crate) fn is_finished(&self) -> bool {
         self.handle.is_finished()
     }
@@ -83,8 +79,8 @@ impl RunningScan {
     }
 
     /// Reports the result. The hash of a large plan is slow to compute, so a thread does it.
-    pub(crate) fn finish(self, messages: &UnboundedSender<Message>) {
-        spawn_event(messages, move || {
+    pub(crate) fn finish(self, messages: &MessageSender) {
+        messages.spawn_event(move || {
             let Self { handle, purpose } = self;
             match (handle.join(), purpose) {
                 (Ok(made), ScanPurpose::Verify(_)) => Event::Verified(verified(&made.plan)),
@@ -113,7 +109,6 @@ fn scan_spec(context: &Context, host: &Host) -> PlanSpec {
     spec
 }
 
-/// Returns the totals of a verification.
 fn verified(plan: &RecoveryPlan) -> Verified {
     let mut sum = Verified::default();
     for log in plan.partitions() {
@@ -195,8 +190,7 @@ impl WatchedJob {
             Ok(tail) => tail,
             Err(error) => {
                 let text = format!("Cannot follow the job: {}", error.sentence());
-                let level = NoticeLevel::Error;
-                return vec![Event::Notice { level, text }];
+                return vec![Event::Notice { level: NoticeLevel::Error, text }];
             }
         };
         let mut events: Vec<Event> = Vec::new();
@@ -222,7 +216,6 @@ impl WatchedJob {
     }
 }
 
-/// Returns the kind of work for a job.
 pub(crate) fn kind(id: &JobId, plan: &str) -> WorkKind {
     WorkKind::Apply { job: id.to_string(), plan: plan.to_owned() }
 }

@@ -10,7 +10,7 @@ use super::results::is_problem;
 use super::row::{LogId, PartitionRow};
 use super::status::RowStatus;
 use super::{Check, Derived, HeldVerdict, Logs, Rules, VerdictSource};
-use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
+use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
 use crate::check::judge::{DiskDamage, PartitionFindings, partition_problems};
 use crate::check::report::{HostReport, Stage};
@@ -20,7 +20,6 @@ use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
 use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText, stopped};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
-use crate::present::prescan::CrashCost;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
@@ -85,23 +84,19 @@ impl Check {
 }
 
 impl Logs {
-    pub(crate) fn check_stage(&self) -> &CheckStage {
-        &self.results.check.stage
-    }
-
     /// Checks whether the running scan is that of the automatic check.
     pub(crate) fn is_check_scanning(&self) -> bool {
-        self.results.check.stage == CheckStage::Scanning
+        self.check.stage == CheckStage::Scanning
     }
 
     /// Checks whether the preflight rules and a scan have covered the host since its last change.
     pub(crate) fn is_checked(&self) -> bool {
-        self.rule_problems().is_some() && self.results.summary.is_some() && self.results.check.stage == CheckStage::Done
+        self.rule_problems().is_some() && self.startup_summary.is_some() && self.check.stage == CheckStage::Done
     }
 
     /// Checks whether the check has yet to give its verdict or its next step.
     pub(crate) fn awaits_verdict(&self) -> bool {
-        match self.check_stage() {
+        match self.check.stage {
             CheckStage::Preparing | CheckStage::Scanning => true,
             CheckStage::Done => self.awaits_step(),
             CheckStage::Stopped | CheckStage::Failed(_) => false,
@@ -110,7 +105,7 @@ impl Logs {
 
     /// Returns what the preflight rules found, if they have run since the last change.
     pub(crate) fn rule_problems(&self) -> Option<&[Problem]> {
-        match &self.results.check.rules {
+        match &self.check.rules {
             Rules::Known(problems) => Some(problems),
             Rules::FromListing | Rules::Outdated => None,
         }
@@ -134,12 +129,12 @@ impl Logs {
 
     /// Returns the way to open the report's next step.
     pub(crate) fn advice(&self) -> Option<&Arc<BrokerAdvice>> {
-        self.results.check.advice.as_ref()
+        self.check.advice.as_ref()
     }
 
     /// Returns the newest report, unless the host may have changed since.
     pub(crate) fn report(&self) -> Option<&HostReport> {
-        match &self.results.check.source {
+        match &self.check.source {
             VerdictSource::Report(report) => report.as_deref(),
             VerdictSource::Rows => None,
         }
@@ -152,16 +147,16 @@ impl Logs {
 
     /// Makes the verdict wait for the reports of the check.
     pub(crate) fn expect_reports(&mut self) {
-        self.results.check.source = VerdictSource::Report(None);
+        self.check.source = VerdictSource::Report(None);
     }
 
     /// Checks whether a check sends its reports.
     pub(crate) fn has_check(&self) -> bool {
-        matches!(self.results.check.source, VerdictSource::Report(_))
+        matches!(self.check.source, VerdictSource::Report(_))
     }
 
     pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<BrokerAdvice>>) {
-        let check = &mut self.results.check;
+        let check = &mut self.check;
         check.held.take_if(|held| advice.is_some() || !held.outlasts(&report));
         check.last_stop.clone_from(&report.last_stop);
         check.recovered_dirs.clone_from(&report.recovered_dirs);
@@ -173,13 +168,13 @@ impl Logs {
     pub(crate) fn hold_verdict(&mut self, verdict: HostVerdict) {
         if let Some(report) = self.report().filter(|report| report.stage == Stage::Complete) {
             let needs_scan = report.assessment.problem.as_ref().is_some_and(|problem| problem.kind == ProblemKind::Log);
-            self.results.check.held = Some(HeldVerdict { verdict, needs_scan });
+            self.check.held = Some(HeldVerdict { verdict, needs_scan });
         }
     }
 
     /// Returns the earlier verdict, until the running check has a step or another verdict.
     pub(crate) fn held_verdict(&self) -> Option<&HostVerdict> {
-        let held = self.results.check.held.as_ref()?;
+        let held = self.check.held.as_ref()?;
         self.awaits_verdict().then_some(&held.verdict)
     }
 
@@ -194,76 +189,33 @@ impl Logs {
             && self.derived().refetched.contains(&row.dir_name)
     }
 
-    pub(crate) fn is_at_gate(&self) -> bool {
-        self.results.check.is_at_gate
-    }
-
-    pub(crate) fn set_at_gate(&mut self, is_at_gate: bool) {
-        self.results.check.is_at_gate = is_at_gate;
-    }
-
     /// Returns the damaged records that the scans of the rows have found.
     pub(crate) fn damage_in_rows(&self) -> Option<&DiskDamage> {
         self.derived().damage.as_ref()
     }
 
-    /// Returns when the operator last dismissed the startup failures.
-    pub(crate) fn failures_dismissed_at(&self) -> Option<Timestamp> {
-        self.results.check.failures_dismissed_at
-    }
-
-    pub(crate) fn dismiss_failures(&mut self, at: Timestamp) {
-        self.results.check.failures_dismissed_at = Some(at);
-    }
-
     /// Checks whether the clean shutdown marker of `dir` is krescue's.
     pub(crate) fn has_own_marker(&self, dir: &Path) -> bool {
-        self.results.check.recovered_dirs.iter().any(|recovered| recovered == dir)
+        self.check.recovered_dirs.iter().any(|recovered| recovered == dir)
     }
 
     /// Returns why the stopped broker stopped.
     pub(crate) fn last_stop(&self) -> Option<&LastStop> {
-        self.results.check.last_stop.as_ref()
-    }
-
-    /// Returns the last known phase of a process that held the log dirs.
-    pub(crate) fn lifecycle(&self) -> Option<Lifecycle> {
-        self.results.check.lifecycle
+        self.check.last_stop.as_ref()
     }
 
     /// Returns the newest check of the current process's startup.
     pub(crate) fn startup_check(&self) -> Option<&StartupCheck> {
-        let pid = self.lifecycle()?.pid;
-        self.results.check.startup.as_ref().filter(|check| check.pid == pid)
-    }
-
-    pub(crate) fn on_startup_checked(&mut self, check: StartupCheck) {
-        self.results.check.startup = Some(check);
+        let pid = self.check.lifecycle?.pid;
+        self.check.startup.as_ref().filter(|check| check.pid == pid)
     }
 
     pub(crate) fn diagnoses(&self) -> &[Diagnosis] {
-        self.diagnosed().map_or(&[], |run| &run.diagnoses)
-    }
-
-    pub(crate) fn diagnosed(&self) -> Option<&DiagnosisRun> {
-        self.results.check.diagnosed.as_ref()
-    }
-
-    pub(crate) fn on_diagnosed(&mut self, found: DiagnosisRun) {
-        self.results.check.diagnosed = Some(found);
-    }
-
-    /// Returns what a crash would cost. It is known only while the Recovery pane shows a running broker.
-    pub(crate) fn crash_costs(&self) -> &[CrashCost] {
-        &self.results.check.crash_costs
-    }
-
-    pub(crate) fn on_crash_costs(&mut self, costs: Vec<CrashCost>) {
-        self.results.check.crash_costs = costs;
+        self.check.diagnosed.as_ref().map_or(&[], |run| &run.diagnoses)
     }
 
     pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
-        let known = &mut self.results.check.lifecycle;
+        let known = &mut self.check.lifecycle;
         // A stopping broker that has closed its ports looks like a starting one, so ignore `Launching` for a known pid.
         let is_known = known.is_some_and(|known| known.pid == seen.pid);
         if !(is_known && matches!(seen.phase, LifecyclePhase::Launching(_))) {
@@ -273,38 +225,34 @@ impl Logs {
 
     /// Checks whether `at` is before the end of the last watched startup.
     pub(crate) fn is_before_startup(&self, at: Timestamp) -> bool {
-        self.results.check.up_at.is_some_and(|up_at| at < up_at)
-    }
-
-    pub(crate) fn on_broker_up(&mut self, at: Timestamp) {
-        self.results.check.up_at = Some(at);
+        self.check.up_at.is_some_and(|up_at| at < up_at)
     }
 
     /// Returns when the partitions were read, if the verdict rests on that.
     pub(crate) fn checked_at(&self) -> Option<Timestamp> {
-        if self.is_checked() { self.results.check.checked_at } else { None }
+        if self.is_checked() { self.check.checked_at } else { None }
     }
 
     pub(crate) fn on_check_started(&mut self) {
-        self.results.check.prepare();
-        self.results.check.invalidate();
+        self.check.prepare();
+        self.check.invalidate();
     }
 
     pub(crate) fn on_rules(&mut self, problems: Arc<[Problem]>) {
-        self.results.check.rules = Rules::Known(problems);
-        self.results.check.invalidate();
+        self.check.rules = Rules::Known(problems);
+        self.check.invalidate();
     }
 
     pub(crate) fn on_check_scan_started(&mut self, is_read_only: bool) {
         self.results.is_read_only = is_read_only;
-        self.results.check.prepare();
+        self.check.prepare();
         self.begin_scan(None);
         self.set_stage(CheckStage::Scanning);
     }
 
     pub(crate) fn on_check_scanned(&mut self, plan: &Arc<RecoveryPlan>, at: Timestamp) {
         self.set_stage(CheckStage::Done);
-        self.results.check.checked_at = Some(at);
+        self.check.checked_at = Some(at);
         self.on_full_scan(plan, at, true);
     }
 
@@ -324,20 +272,20 @@ impl Logs {
     pub(crate) fn on_broker_state_changed(&mut self) {
         let scanned = self.rows.iter().filter(|row| row.state.is_some());
         let scanned: Vec<LogId> = scanned.map(|row| row.id).collect();
-        self.results.check.on_disk_changed(scanned);
-        self.results.check.last_stop = None;
-        self.results.check.recovered_dirs.clear();
-        self.results.check.diagnosed = None;
-        self.results.summary = None;
+        self.check.on_disk_changed(scanned);
+        self.check.last_stop = None;
+        self.check.recovered_dirs.clear();
+        self.check.diagnosed = None;
+        self.startup_summary = None;
     }
 
     fn set_stage(&mut self, stage: CheckStage) {
-        self.results.check.stage = stage;
-        self.results.check.invalidate();
+        self.check.stage = stage;
+        self.check.invalidate();
     }
 
     fn derived(&self) -> &Derived {
-        self.results.check.cache.0.get_or_init(|| {
+        self.check.cache.0.get_or_init(|| {
             let of_rows = (!self.has_check()).then(|| stopped::recorded_report(self));
             let report = self.report().or(of_rows.as_ref()).filter(|report| report.verdict().is_some());
             Derived {
@@ -351,7 +299,7 @@ impl Logs {
 
     /// Checks whether the disk has changed since the log dirs were listed.
     pub(crate) fn is_listing_outdated(&self) -> bool {
-        self.results.check.rules == Rules::Outdated
+        self.check.rules == Rules::Outdated
     }
 
     /// Returns the problems of the rows that still hold, and that the preflight rules have not `reported`.
@@ -371,6 +319,6 @@ impl Logs {
     fn is_current(&self, problem: &Problem) -> bool {
         let dir = problem.dir.as_deref().and_then(|dir| self.dir_at(dir));
         let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.id(dir, name));
-        problem.finding.survives_startup() || id.is_none_or(|id| !self.results.check.outdated.contains(&id))
+        problem.finding.survives_startup() || id.is_none_or(|id| !self.check.outdated.contains(&id))
     }
 }

@@ -14,7 +14,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use self::row::{DecisionState, DirRow, ListingState, LogId, METADATA_LOG_DIR, PartitionRow};
+use self::row::{DirRow, LogId, PartitionRow};
 use self::write_rates::WriteRates;
 use super::advice::BrokerAdvice;
 use super::lifecycle::Lifecycle;
@@ -26,13 +26,13 @@ use crate::check::judge::DiskDamage;
 use crate::check::report::HostReport;
 use crate::dashboard::kit::natural;
 use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
-use crate::engine::{DirProgress, JobEvent, LogState};
+use crate::engine::{JobEvent, LogState};
 use crate::log::{Finding, Severity};
 use crate::mirror::InternalTopic;
 use crate::observe::server_log::StartupEnd;
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::loss::Count;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{METADATA_LOG_DIR, Problem};
 use crate::plan::{RecoveryPlan, parse_partition};
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::LogDirOverview;
@@ -53,9 +53,16 @@ pub struct Logs {
     rows: Vec<PartitionRow>,
     /// The topics that were seen in this session, sorted.
     topics: Arc<Vec<String>>,
-    has_mirror_topic: bool,
+    /// Whether this broker holds a topic of MirrorMaker 2.
+    pub(crate) has_mirror_topic: bool,
     by_name: HashMap<(usize, String), LogId>,
     results: Results,
+    pub(crate) check: Check,
+    pub(crate) loop_watch: LoopWatch,
+    /// When the last scan of all partitions ended.
+    pub(crate) scanned_at: Option<Timestamp>,
+    /// What startup would do to all partitions; `None` until all were scanned, and after a job changed any.
+    pub(crate) startup_summary: Option<PlanSummary>,
     /// The read rates of the running scan or startup.
     pub(crate) rates: Rates,
     /// The source of all sizes while the broker is running.
@@ -67,7 +74,7 @@ pub struct Logs {
 impl Logs {
     /// Returns all partitions, in the order of their ids.
     pub fn rows(&self) -> impl Iterator<Item = &PartitionRow> + Clone {
-        self.rows.iter().filter(|row| row.place == ListingState::Listed)
+        self.rows.iter().filter(|row| row.is_listed)
     }
 
     pub fn row(&self, id: LogId) -> Option<&PartitionRow> {
@@ -82,12 +89,10 @@ impl Logs {
         self.dirs.get(row.dir)
     }
 
-    /// Returns the index of the log dir at `path`.
     pub(crate) fn dir_at(&self, path: &Path) -> Option<usize> {
         self.dirs.iter().position(|dir| dir.path == path)
     }
 
-    /// Returns the id of the partition `dir_name` in the log dir `dir`.
     pub fn id(&self, dir: usize, dir_name: &str) -> Option<LogId> {
         self.by_name.get(&(dir, dir_name.to_owned())).copied()
     }
@@ -95,20 +100,12 @@ impl Logs {
     /// Takes a new listing. Partitions that are gone lose their row; the others keep their id and their results.
     pub(crate) fn on_listed(&mut self, listing: &[LogDirOverview]) {
         for row in &mut self.rows {
-            row.place = ListingState::Gone;
+            row.is_listed = false;
         }
         self.forget_dirs_not_in(listing);
         for facts in listing {
             let dir = self.dir_at(&facts.path).unwrap_or_else(|| {
-                self.dirs.push(DirRow {
-                    path: facts.path.clone(),
-                    label: String::new(),
-                    stop: None,
-                    why: String::new(),
-                    findings: Vec::new(),
-                    progress: None,
-                    hand_over: None,
-                });
+                self.dirs.push(DirRow { path: facts.path.clone(), ..DirRow::default() });
                 self.dirs.len() - 1
             });
             if let Some(row) = self.dirs.get_mut(dir) {
@@ -117,12 +114,9 @@ impl Logs {
                 row.findings.clone_from(&facts.findings);
             }
             for partition in &facts.partitions {
-                let id = match self.id(dir, &partition.dir_name) {
-                    Some(id) => id,
-                    None => self.add(dir, &partition.dir_name),
-                };
+                let id = self.id(dir, &partition.dir_name).unwrap_or_else(|| self.add(dir, &partition.dir_name));
                 if let Some(row) = self.row_mut(id) {
-                    row.place = ListingState::Listed;
+                    row.is_listed = true;
                     // A listing skips the metadata log and what Kafka cannot load, so its zeros are not sizes.
                     let is_fatal = |finding: &Finding| finding.severity == Severity::Fatal;
                     let is_skipped = row.is_metadata_log() || partition.findings.iter().any(is_fatal);
@@ -161,16 +155,17 @@ impl Logs {
             for row in self.rows.iter_mut().filter(|row| row.dir == dir && !is_starting) {
                 // The sample leaves out a dir with an invalid name, which has a row for its finding.
                 if row.severity() != Some(Severity::Fatal) && files.partition(&row.dir_name).is_none() {
-                    row.place = ListingState::Gone;
+                    row.is_listed = false;
                 }
             }
             for log in files.partitions.iter().filter(|log| log.partition.is_some()) {
                 let known = self.id(dir, &log.usage.name);
                 let id = known.unwrap_or_else(|| self.add(dir, &log.usage.name));
                 let Some(row) = self.row_mut(id) else { continue };
-                has_new |= known.is_none() || row.place == ListingState::Gone;
-                (row.place, row.segments, row.bytes) =
-                    (ListingState::Listed, Some(log.usage.segments), Some(log.bytes()));
+                has_new |= known.is_none() || !row.is_listed;
+                row.is_listed = true;
+                row.segments = Some(log.usage.segments);
+                row.bytes = Some(log.bytes());
                 if !is_starting {
                     row.startup_reads = Some(log.unflushed().map(|segment| segment.bytes).sum());
                 }
@@ -204,7 +199,7 @@ impl Logs {
         let mut rows: Vec<&PartitionRow> = ids.iter().filter_map(|&id| self.row(id)).collect();
         rows.order_by(|a, b| natural(&a.dir_name, &b.dir_name).then(a.dir.cmp(&b.dir)));
         *ids = rows.iter().map(|row| row.id).collect();
-        rows.retain(|row| row.place == ListingState::Listed);
+        rows.retain(|row| row.is_listed);
         rows
     }
 
@@ -253,50 +248,22 @@ impl Logs {
         }
     }
 
-    /// Takes the counters of a scan or job.
-    pub(crate) fn on_progress(&mut self, dirs: &[DirProgress]) {
-        for progress in dirs {
-            if let Some(dir) = self.dir_at(&progress.log_dir).and_then(|at| self.dirs.get_mut(at)) {
-                dir.progress = Some(progress.clone());
-            }
-        }
-    }
-
     fn find_or_add(&mut self, log_dir: &Path, dir_name: &str) -> Option<&mut PartitionRow> {
         if is_outside_dir(dir_name.as_ref()) {
             return None;
         }
         let dir = self.dir_at(log_dir)?;
-        let id = match self.id(dir, dir_name) {
-            Some(id) => id,
-            None => self.add(dir, dir_name),
-        };
+        let id = self.id(dir, dir_name).unwrap_or_else(|| self.add(dir, dir_name));
         let row = self.row_mut(id)?;
-        row.place = ListingState::Listed;
+        row.is_listed = true;
         Some(row)
     }
 
     fn add(&mut self, dir: usize, dir_name: &str) -> LogId {
         self.add_topic(dir_name);
         let id = LogId(u32::try_from(self.rows.len()).unwrap_or(u32::MAX));
-        self.rows.push(PartitionRow {
-            id,
-            dir,
-            dir_name: dir_name.to_owned(),
-            segments: None,
-            bytes: None,
-            startup_reads: None,
-            state: None,
-            segments_read: 0,
-            bytes_read: 0,
-            verdict: None,
-            findings: Vec::new(),
-            plan: None,
-            cuts: false,
-            choice: DecisionState::Open,
-            startup: None,
-            place: ListingState::Listed,
-        });
+        let row = PartitionRow { id, dir, dir_name: dir_name.to_owned(), is_listed: true, ..PartitionRow::default() };
+        self.rows.push(row);
         self.by_name.insert((dir, dir_name.to_owned()), id);
         id
     }
@@ -311,11 +278,6 @@ impl Logs {
     /// Returns the names of the topics, sorted.
     pub(crate) fn topics(&self) -> &Arc<Vec<String>> {
         &self.topics
-    }
-
-    /// Checks whether this broker holds a topic of MirrorMaker 2.
-    pub(crate) fn has_mirror_topic(&self) -> bool {
-        self.has_mirror_topic
     }
 
     fn add_topic(&mut self, dir_name: &str) {
@@ -334,62 +296,10 @@ impl Logs {
     }
 
     pub(crate) fn crash_loop(&self) -> Option<&CrashLoop> {
-        self.results.check.looping.current.as_ref()
-    }
-
-    /// Checks whether something that was seen at this time came after the last stop by this dashboard.
-    pub(crate) fn is_after_own_stop(&self, at: Timestamp) -> bool {
-        Some(at) > self.results.check.looping.stopped_at
-    }
-
-    pub(crate) fn set_crash_loop(&mut self, current: Option<CrashLoop>) {
-        let looping = &mut self.results.check.looping;
-        if current.is_some() {
-            looping.paused = None;
-        }
-        looping.current = current;
-    }
-
-    pub(crate) fn paused_crash_loop(&self) -> Option<&CrashLoop> {
-        self.results.check.looping.paused.as_ref()
-    }
-
-    pub(crate) fn pause_crash_loop(&mut self, ended: Option<CrashLoop>) {
-        self.results.check.looping.paused = ended;
-    }
-
-    /// Notes that this dashboard has stopped the broker and its restarts.
-    pub(crate) fn end_crash_loop(&mut self, at: Timestamp) {
-        self.results.check.looping = LoopWatch { stopped_at: Some(at), ..LoopWatch::default() };
-    }
-
-    pub(crate) fn seen_failures(&self) -> usize {
-        self.results.check.looping.failures
-    }
-
-    pub(crate) fn seen_launches(&self) -> usize {
-        self.results.check.looping.launches.len()
-    }
-
-    /// Notes a process of the broker that began at this time.
-    pub(crate) fn on_launch(&mut self, at: Timestamp) {
-        let launches = &mut self.results.check.looping.launches;
-        launches.retain(|earlier| at.0 - earlier.0 < LOOP_LAUNCHES_MS);
-        launches.insert(at);
-    }
-
-    pub(crate) fn on_startup_ended(&mut self, end: &StartupEnd) {
-        let looping = &mut self.results.check.looping;
-        if matches!(end, StartupEnd::Up | StartupEnd::Stopped { .. }) {
-            looping.failures = 0;
-            looping.launches.clear();
-        } else {
-            looping.failures += 1;
-        }
+        self.loop_watch.current.as_ref()
     }
 }
 
-/// A partition dir in a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionDir {
     pub log_dir: PathBuf,
@@ -422,7 +332,6 @@ pub(crate) enum VerifyScope {
     Skipped,
 }
 
-/// A byte counter at one moment.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct ByteReading {
     at: Timestamp,
@@ -445,7 +354,7 @@ pub(crate) struct Rates {
     /// When the measured scan began; `None` for a startup.
     scan_started: Option<Timestamp>,
     /// How long the watched startup took, once it has ended.
-    startup_ms: Option<i64>,
+    pub(crate) startup_ms: Option<i64>,
     job: Option<JobSummary>,
     /// The records that the last finished job deleted. Its plan's summary cannot say that their number is a bound.
     pub(crate) deleted: Option<Count>,
@@ -469,60 +378,49 @@ struct PendingRow {
     findings: Vec<Finding>,
 }
 
-/// How much of a partition a scan reads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-enum Depth {
-    #[default]
-    AsStartup,
-    Everything,
-}
-
 /// Where the rows' results come from.
 #[derive(Debug, Clone, PartialEq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Results {
     /// What the next scan verifies; `None` if it reads what Kafka checks at startup.
     requested: Option<VerifyScope>,
     /// Whether the session is read-only, so that its scans record no damage in the state dir.
     is_read_only: bool,
     /// Whether the newest scan reads every segment, and not only those that startup reads.
-    depth: Depth,
+    reads_everything: bool,
     /// The rows that the running scan or job may change; `None` for all.
     reach: Option<HashSet<LogId>>,
     pending: HashMap<LogId, PendingRow>,
     /// The plan that each row's [`PartitionRow::plan`] points into.
     plans: HashMap<LogId, Arc<RecoveryPlan>>,
-    /// When the last scan of all partitions ended.
-    scanned_at: Option<Timestamp>,
-    /// What startup would do to all partitions; `None` until all were scanned, and after a job changed any.
-    summary: Option<PlanSummary>,
     /// Everything as it was before the running job, which may still be refused.
     before_job: Option<Box<Logs>>,
-    check: Check,
 }
 
 /// What the verdict needs beside the rows.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(super) struct Check {
-    stage: CheckStage,
+pub(crate) struct Check {
+    pub(crate) stage: CheckStage,
     rules: Rules,
     source: VerdictSource,
     /// Whether a confirmed plan is being checked against the disk, just before its job starts.
-    is_at_gate: bool,
+    pub(crate) is_at_gate: bool,
     advice: Option<Arc<BrokerAdvice>>,
     held: Option<HeldVerdict>,
-    looping: LoopWatch,
     /// The rows whose files a job or a broker has changed since they were scanned.
     outdated: HashSet<LogId>,
     /// Startup failures before this time no longer decide the verdict.
-    failures_dismissed_at: Option<Timestamp>,
+    pub(crate) failures_dismissed_at: Option<Timestamp>,
     last_stop: Option<LastStop>,
     recovered_dirs: Vec<PathBuf>,
-    lifecycle: Option<Lifecycle>,
-    startup: Option<StartupCheck>,
-    diagnosed: Option<DiagnosisRun>,
-    crash_costs: Vec<CrashCost>,
+    /// The last known phase of a process that held the log dirs.
+    pub(crate) lifecycle: Option<Lifecycle>,
+    pub(crate) startup: Option<StartupCheck>,
+    pub(crate) diagnosed: Option<DiagnosisRun>,
+    /// What a crash would cost. It is known only while the Recovery pane shows a running broker.
+    pub(crate) crash_costs: Vec<CrashCost>,
     /// When the last watched startup succeeded.
-    up_at: Option<Timestamp>,
+    pub(crate) up_at: Option<Timestamp>,
     /// When the last scan of the check ended.
     checked_at: Option<Timestamp>,
     cache: Cache,
@@ -536,7 +434,6 @@ struct HeldVerdict {
     needs_scan: bool,
 }
 
-/// Where the verdict comes from.
 #[derive(Debug, Clone, PartialEq, Default)]
 enum VerdictSource {
     #[default]
@@ -601,16 +498,43 @@ fn dir_labels(paths: &[PathBuf]) -> Vec<String> {
 
 /// What the dashboard knows of a crash loop.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct LoopWatch {
-    current: Option<CrashLoop>,
+pub(crate) struct LoopWatch {
+    pub(crate) current: Option<CrashLoop>,
     /// The last loop, if it has ended because its broker came up.
-    paused: Option<CrashLoop>,
+    pub(crate) paused: Option<CrashLoop>,
     /// When this dashboard has last stopped the broker. What was seen until then shows no loop.
     stopped_at: Option<Timestamp>,
     /// The startups in a row that this dashboard has seen fail. They count where there is no server log.
-    failures: usize,
+    pub(crate) failures: usize,
     /// When each process of the last minute began, as far as no startup has succeeded since.
-    launches: BTreeSet<Timestamp>,
+    pub(crate) launches: BTreeSet<Timestamp>,
+}
+
+impl LoopWatch {
+    /// Checks whether something that was seen at this time came after the last stop by this dashboard.
+    pub(crate) fn is_after_own_stop(&self, at: Timestamp) -> bool {
+        Some(at) > self.stopped_at
+    }
+
+    /// Notes that this dashboard has stopped the broker and its restarts.
+    pub(crate) fn on_own_stop(&mut self, at: Timestamp) {
+        *self = Self { stopped_at: Some(at), ..Self::default() };
+    }
+
+    /// Notes a process of the broker that began at this time.
+    pub(crate) fn on_launch(&mut self, at: Timestamp) {
+        self.launches.retain(|earlier| at.0 - earlier.0 < LOOP_LAUNCHES_MS);
+        self.launches.insert(at);
+    }
+
+    pub(crate) fn on_startup_ended(&mut self, end: &StartupEnd) {
+        if matches!(end, StartupEnd::Up | StartupEnd::Stopped { .. }) {
+            self.failures = 0;
+            self.launches.clear();
+        } else {
+            self.failures += 1;
+        }
+    }
 }
 
 /// A broker whose startups fail again and again.

@@ -48,10 +48,6 @@ impl Rates {
         (0..len).map(bucket).collect()
     }
 
-    pub(crate) fn startup_ms(&self) -> Option<i64> {
-        self.startup_ms
-    }
-
     pub(crate) fn job_ms(&self, job: &str) -> Option<i64> {
         self.job(job).map(|job| job.elapsed_ms)
     }
@@ -109,15 +105,12 @@ impl Logs {
                     self.rates.restart();
                     self.rates.scan_started = Some(work.started);
                 }
-                let at = work.at;
-                let bytes = work.progress.bytes().0;
-                self.rates.sample(ByteReading { at, bytes }, None);
-                self.measure_partitions(at);
+                self.rates.sample(ByteReading { at: work.at, bytes: work.progress.bytes().0 }, None);
+                self.measure_partitions(work.at);
             }
         }
     }
 
-    /// Takes the newest report of a startup.
     pub(crate) fn measure_startup(&mut self, report: &StartupReport) {
         let at = report.at;
         // The end time is known only if an earlier report saw the startup in progress.
@@ -150,8 +143,7 @@ impl Logs {
         let before = std::mem::take(&mut self.rates.partitions);
         for row in &self.rows {
             if row.state == Some(LogState::Scanning) {
-                let bytes = row.bytes_read;
-                let now = ByteReading { at, bytes };
+                let now = ByteReading { at, bytes: row.bytes_read };
                 let first = before.get(&row.id).map_or(now, |[first, _]| *first);
                 self.rates.partitions.insert(row.id, [first, now]);
             }

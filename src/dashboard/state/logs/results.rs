@@ -7,18 +7,16 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::row::{LogId, PartitionRow};
-use super::{Depth, Logs, PendingRow, Results, VerifyScope};
+use super::{Logs, PendingRow, Results, VerifyScope};
 use crate::engine::{JobEvent, LogState};
 use crate::log::{Finding, Severity};
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::LogDirOverview;
 use crate::present::offline::effect::shortens;
 use crate::present::partition_text::decision;
 use crate::terms::Timestamp;
-
-/// The partition dir of the KRaft metadata log.
-const METADATA_LOG: &str = "__cluster_metadata-0";
 
 impl Logs {
     /// Records what the next scan verifies; `None` if it reads what Kafka checks at startup.
@@ -34,7 +32,7 @@ impl Logs {
     }
 
     pub(super) fn begin_scan(&mut self, verified: Option<&VerifyScope>) {
-        self.results.depth = if verified.is_some() { Depth::Everything } else { Depth::AsStartup };
+        self.results.reads_everything = verified.is_some();
         self.results.reach = match verified {
             None | Some(VerifyScope::All) => None,
             Some(VerifyScope::Partitions(dirs)) => {
@@ -46,14 +44,10 @@ impl Logs {
         for row in &mut self.rows {
             if self.results.reaches(row.id) {
                 let state = row.state.replace(LogState::Waiting);
-                let findings = Vec::new();
-                self.results.pending.insert(row.id, PendingRow { state, findings });
+                self.results.pending.insert(row.id, PendingRow { state, findings: Vec::new() });
                 row.startup = None;
                 (row.segments_read, row.bytes_read) = (0, 0);
             }
-        }
-        for dir in &mut self.dirs {
-            dir.progress = None;
         }
     }
 
@@ -78,7 +72,7 @@ impl Logs {
         }
         let is_complete = matches!(state, LogState::Planned | LogState::Left);
         let complete = is_complete.then(|| self.results.pending.remove(&id));
-        let keeps_damage = self.results.is_read_only && self.results.depth == Depth::AsStartup;
+        let keeps_damage = self.results.is_read_only && !self.results.reads_everything;
         let Some(row) = self.row_mut(id) else { return };
         if state == LogState::Scanning && row.state != Some(LogState::Scanning) {
             (row.segments_read, row.bytes_read) = (0, 0);
@@ -94,7 +88,7 @@ impl Logs {
             if keeps_damage {
                 keep_damage(row, before);
             }
-            self.results.check.on_row_scanned(id, had_problems);
+            self.check.on_row_scanned(id, had_problems);
         }
     }
 
@@ -103,7 +97,7 @@ impl Logs {
             return;
         }
         if is_problem(finding) {
-            self.results.check.invalidate();
+            self.check.invalidate();
         }
         if let Some(pending) = self.results.pending.get_mut(&id) {
             pending.findings.push(finding.clone());
@@ -121,8 +115,7 @@ impl Logs {
         let JobEvent::Finding { log_dir, dir_name: None, finding } = event else {
             return false;
         };
-        let mut dirs = self.dirs.iter();
-        dirs.any(|dir| dir.path == *log_dir && is_reported(&dir.findings, finding))
+        self.dirs.iter().any(|dir| dir.path == *log_dir && is_reported(&dir.findings, finding))
     }
 
     /// Checks whether the running scan or job covers every partition.
@@ -139,8 +132,9 @@ impl Logs {
         self.take_rows(plan, |row, log| {
             !(decision(log).is_some() && row.verdict.as_ref().is_some_and(Verdict::is_unresolved))
         });
-        if self.results.summary.is_some() {
-            self.results.summary = Some(self.sum_rows());
+        if self.startup_summary.is_some() {
+            let planned = self.rows().filter_map(|row| self.planned(row));
+            self.startup_summary = Some(PlanSummary::of_partitions(planned));
         }
     }
 
@@ -149,9 +143,9 @@ impl Logs {
         self.on_preview(plan);
         if is_recovery(plan) {
             self.take_dirs(plan);
-            self.results.scanned_at = Some(at);
-            self.results.summary = is_down.then(|| PlanSummary::of(plan));
-            self.results.check.on_full_scan(is_down);
+            self.scanned_at = Some(at);
+            self.startup_summary = is_down.then(|| PlanSummary::of(plan));
+            self.check.on_full_scan(is_down);
         }
     }
 
@@ -172,12 +166,13 @@ impl Logs {
             }
         }
         self.results.reach = Some(ids);
-        self.results.summary = None;
+        self.startup_summary = None;
     }
 
     /// Marks the partitions of the newest plan as pending.
     pub(crate) fn on_apply_started(&mut self) {
-        (self.results.reach, self.results.summary) = (None, None);
+        self.results.reach = None;
+        self.startup_summary = None;
         for row in &mut self.rows {
             if row.verdict.as_ref().is_some_and(Verdict::is_applied) {
                 row.state = Some(LogState::Waiting);
@@ -199,12 +194,12 @@ impl Logs {
             is_applied && self.results.reaches(row.id)
         });
         let changed: Vec<LogId> = changed.map(|row| row.id).collect();
-        self.results.check.on_disk_changed(changed);
+        self.check.on_disk_changed(changed);
     }
 
     /// Replaces the damage that startup leaves in place with what a new listing has from the state dir.
     pub(super) fn refresh_damage(&mut self, listing: &[LogDirOverview]) {
-        self.results.check.on_listed();
+        self.check.on_listed();
         if self.results.is_read_only {
             return;
         }
@@ -221,25 +216,11 @@ impl Logs {
         }
     }
 
-    /// Returns what startup would do to all partitions, if all were scanned since the last change.
-    pub(crate) fn startup_summary(&self) -> Option<PlanSummary> {
-        self.results.summary
-    }
-
-    /// Returns when all partitions were last scanned.
-    pub(crate) fn scanned_at(&self) -> Option<Timestamp> {
-        self.results.scanned_at
-    }
-
     /// Returns the newest plan of a row.
     pub(crate) fn planned(&self, row: &PartitionRow) -> Option<&PartitionPlan> {
         let (dir, index) = row.plan?;
         let plan = self.results.plans.get(&row.id)?;
         plan.log_dirs.get(dir)?.partitions.get(index)
-    }
-
-    fn sum_rows(&self) -> PlanSummary {
-        PlanSummary::of_partitions(self.rows().filter_map(|row| self.planned(row)))
     }
 
     /// Copies the selected partitions of a plan to the rows that `accepts` them, and returns these rows.
@@ -264,7 +245,7 @@ impl Logs {
                 }
                 let id = row.id;
                 self.results.plans.insert(id, Arc::clone(plan));
-                self.results.check.on_row_scanned(id, true);
+                self.check.on_row_scanned(id, true);
                 ids.insert(id);
             }
         }
@@ -273,13 +254,12 @@ impl Logs {
 
     /// Copies the log dirs of a full plan. A scan does not run the preflight rules, so their findings stay.
     fn take_dirs(&mut self, plan: &RecoveryPlan) {
-        self.results.check.invalidate();
+        self.check.invalidate();
         for planned in &plan.log_dirs {
             let Some(dir) = self.dirs.iter_mut().find(|dir| dir.path == planned.path) else {
                 continue;
             };
             dir.stop = Some(planned.stop);
-            dir.hand_over = Some(planned.hand_over);
             dir.findings.retain(|finding| is_problem(finding) && !planned.findings.contains(finding));
             let new = planned.findings.iter().filter(|finding| !is_reported(&dir.findings, finding));
             let new: Vec<Finding> = new.cloned().collect();
@@ -332,7 +312,7 @@ fn is_recovery(plan: &RecoveryPlan) -> bool {
 
 /// Checks whether a plan covers a partition. Every plan skips the metadata log, so that entry is never stale.
 fn is_selected(log: &PartitionPlan) -> bool {
-    !matches!(log.verdict, Verdict::Skipped { .. }) || !log.segments.is_empty() || log.dir_name == METADATA_LOG
+    !matches!(log.verdict, Verdict::Skipped { .. }) || !log.segments.is_empty() || log.dir_name == METADATA_LOG_DIR
 }
 
 /// Checks whether a finding shows that startup removes bytes, before the plan's steps are known.

@@ -4,12 +4,11 @@
 
 use std::path::PathBuf;
 
-use crate::engine::{DirProgress, LogState};
+use crate::engine::LogState;
 use crate::log::{Finding, Severity};
-use crate::plan::{HandOver, OnLoss, StopState, Verdict};
-use crate::present::startup::progress::TroubleText;
+use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::plan::{OnLoss, StopState, Verdict};
 
-/// What a startup does with a partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct StartupRow {
     /// The segments that Kafka reads; `None` if that is unknown.
@@ -18,11 +17,10 @@ pub struct StartupRow {
     pub bytes: Option<u64>,
     /// What the most severe event did to the partition.
     pub(crate) damage: Option<StartupDamage>,
-    /// The most severe event.
-    pub worst: Option<(Severity, String)>,
+    /// The severity of that event.
+    pub worst: Option<Severity>,
 }
 
-/// What a startup did to a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StartupDamage {
     Truncated,
@@ -49,8 +47,8 @@ impl StartupDamage {
 
 impl StartupRow {
     /// Notes a problem that Kafka has logged for this partition during startup. Only the most severe one is kept.
-    pub(crate) fn record_event(&mut self, severity: Severity, told: &TroubleText) {
-        let damage = match told.code {
+    pub(crate) fn record_event(&mut self, severity: Severity, code: &str) {
+        let damage = match code {
             "cut" => StartupDamage::Truncated,
             "segment_emptied" => StartupDamage::SegmentEmptied,
             "segments_deleted" | "all_deleted" => StartupDamage::SegmentsDeleted,
@@ -59,41 +57,19 @@ impl StartupRow {
             "recreated_empty" => StartupDamage::Recreated,
             _ => return,
         };
-        if self.worst.as_ref().is_none_or(|(worst, _)| severity >= *worst) {
+        if self.worst.is_none_or(|worst| severity >= worst) {
             self.damage = Some(damage);
-            self.worst = Some((severity, told.text.clone()));
+            self.worst = Some(severity);
         }
     }
 }
 
-/// The partition dir of the KRaft metadata log.
-pub(super) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
-
 /// Identifies a partition dir for the whole session, wherever its row moves.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LogId(pub u32);
 
-/// What the operator chose for a partition that needs a decision.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum DecisionState {
-    /// The operator has not chosen yet.
-    #[default]
-    Open,
-    /// The operator postponed the decision.
-    Leave,
-}
-
-/// Whether the newest listing contains a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ListingState {
-    /// The listing contains it.
-    Listed,
-    /// The dir is gone. Its id is not reused.
-    Gone,
-}
-
 /// The state of one log dir in the dashboard.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct DirRow {
     pub path: PathBuf,
     /// The shortest part of its path that tells it apart from the other log dirs.
@@ -104,14 +80,11 @@ pub struct DirRow {
     pub why: String,
     /// The findings about the log dir itself, and those of preflight.
     pub findings: Vec<Finding>,
-    /// Its newest counters, from the scan or job that ran last.
-    pub progress: Option<DirProgress>,
-    /// What the newest plan does after recovery.
-    pub hand_over: Option<HandOver>,
 }
 
 /// The state of one partition dir in the dashboard.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct PartitionRow {
     /// The id, which is stable for the session.
     pub id: LogId,
@@ -139,11 +112,11 @@ pub struct PartitionRow {
     /// Whether its plan shortens the log.
     pub cuts: bool,
     /// Whether the operator chose to postpone the decision.
-    pub choice: DecisionState,
+    pub is_postponed: bool,
     /// What the broker's startup does with it.
     pub startup: Option<StartupRow>,
-    /// Whether the newest listing has it.
-    pub place: ListingState,
+    /// Whether the newest listing has it. The id of a dir that is gone is not reused.
+    pub is_listed: bool,
 }
 
 impl PartitionRow {
@@ -153,7 +126,7 @@ impl PartitionRow {
     }
 
     /// Returns the keyword of its state, which the filter matches. The screen shows a plainer label.
-    pub(crate) fn word(&self) -> &'static str {
+    pub(crate) fn keyword(&self) -> &'static str {
         if let Some(damage) = self.startup.as_ref().and_then(|startup| startup.damage) {
             return damage.keyword();
         }
@@ -193,7 +166,7 @@ impl PartitionRow {
                 OnLoss::SetAside => "set aside",
                 _ => "would cut",
             },
-            Verdict::Ask(_) if self.choice == DecisionState::Leave => "ASK: left",
+            Verdict::Ask(_) if self.is_postponed => "ASK: left",
             Verdict::Ask(_) => "ASK",
             Verdict::Refused { .. } => "REFUSED",
             Verdict::Unreadable { .. } => "UNREADABLE",
@@ -217,9 +190,4 @@ impl PartitionRow {
             _ => None,
         }
     }
-}
-
-/// Checks whether a file name is that of a segment's `.log` file.
-pub(crate) fn is_log(file: &str) -> bool {
-    file.strip_suffix(".log").is_some()
 }

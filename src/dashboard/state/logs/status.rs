@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 
 use super::Logs;
 use super::row::StartupDamage;
-use super::row::{DecisionState, LogId, PartitionRow};
+use super::row::{LogId, PartitionRow};
 use crate::dashboard::kit::is_minor;
 use crate::engine::LogState;
 use crate::log::{Finding, Severity};
@@ -129,7 +129,7 @@ impl PartitionRow {
             (Some(LogState::Done), Some(Verdict::Recover | Verdict::Nothing) | None) => RowStatus::Ok,
             (Some(LogState::Done), Some(_)) => RowStatus::Changed,
             (_, Some(Verdict::Ask(ask))) if ask.accepted => RowStatus::ToChange,
-            (_, Some(Verdict::Ask(_))) if self.choice == DecisionState::Leave => RowStatus::Postponed,
+            (_, Some(Verdict::Ask(_))) if self.is_postponed => RowStatus::Postponed,
             (_, Some(Verdict::Ask(_))) => RowStatus::NeedsDecision,
             (_, Some(Verdict::Refused { .. })) => RowStatus::CannotLoad,
             (_, Some(Verdict::Unreadable { .. })) => RowStatus::Unreadable,

@@ -5,18 +5,14 @@ use crate::dashboard::kit::column_named;
 /// A column of the partition table, from left to right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LogColumn {
-    /// The name of the partition dir.
     Partition,
     Dir,
-    /// The status of the partition.
     State,
-    /// The number of segments.
     Segments,
     /// The size of the `.log` files.
     Bytes,
     /// The records that are lost or would be lost.
     Offsets,
-    /// The worst finding.
     Finding,
 }
 

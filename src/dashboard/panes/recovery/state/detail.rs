@@ -20,16 +20,13 @@ pub struct BytesView {
     pub file_len: u64,
     /// The fields decoded from the bytes at `position`.
     pub fields: Vec<DecodedField>,
-    /// The error if the read failed.
     pub error: Option<String>,
 }
 
-/// One decoded field.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DecodedField {
     /// The name of the field in Kafka's source.
     pub name: &'static str,
-    /// The formatted value.
     pub value: String,
     /// The reason why the value is invalid, if it is.
     pub wrong: Option<String>,
@@ -47,7 +44,6 @@ pub enum DetailItem {
 /// A partition that is open in the Recovery pane.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PartitionDetail {
-    /// The id of the open partition.
     pub log: LogId,
     pub cursor: usize,
     /// The bytes of the line under the cursor, once they were read.
@@ -57,14 +53,13 @@ pub struct PartitionDetail {
 }
 
 impl PartitionDetail {
-    /// Returns the view of a partition, with the cursor on its first line.
     pub fn new(log: LogId) -> Self {
         Self { log, cursor: 0, bytes: None, asked: None }
     }
 
     /// Returns the lines of the partition: its findings, then its segments.
     pub fn items(world: &World, row: &PartitionRow) -> Vec<DetailItem> {
-        let segments = world.planned(row).map_or(0, |plan| plan.segments.len());
+        let segments = world.logs.planned(row).map_or(0, |plan| plan.segments.len());
         (0..row.findings.len()).map(DetailItem::Finding).chain((0..segments).map(DetailItem::Segment)).collect()
     }
 
@@ -79,7 +74,7 @@ impl PartitionDetail {
                 Some((dir.join(file), finding.position.unwrap_or_default()))
             }
             DetailItem::Segment(index) => {
-                let segment = world.planned(row)?.segments.get(index)?;
+                let segment = world.logs.planned(row)?.segments.get(index)?;
                 let file = format!("{:020}.log", segment.base_offset.0);
                 let end = segment.valid_bytes.unwrap_or(0);
                 let at = if end < segment.bytes { end } else { 0 };

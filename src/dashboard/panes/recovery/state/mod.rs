@@ -26,9 +26,7 @@ const MAX_ABOVE_PROGRESS: usize = 2;
 /// The view state of the Recovery pane.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LogTable {
-    /// The column that decides the order.
     pub sort: LogColumn,
-    /// The direction of the order.
     pub direction: Direction,
     pub filter: Filter,
     pub marks: BTreeSet<LogId>,
@@ -36,15 +34,18 @@ pub struct LogTable {
     pub(crate) page: Option<RecoveryPage>,
     /// The first visible line of the open page, or of the text of the open partition.
     pub(crate) scroll: usize,
-    selected: Option<RecoveryRow>,
+    pub(crate) selected_entry: Option<RecoveryRow>,
     anchor: CursorAnchor,
-    fold: RowFold,
+    pub(crate) fold: RowFold,
     /// All partitions by name. It is kept between refreshes, because sorting a sorted list takes one pass.
     by_name: Vec<LogId>,
-    order: Vec<LogId>,
-    entries: Vec<RecoveryRow>,
-    folded: Vec<LogId>,
-    digest: Digest,
+    /// The partitions that pass the filter in their order, folded ones included.
+    pub(crate) order: Vec<LogId>,
+    pub(crate) entries: Vec<RecoveryRow>,
+    /// The healthy partitions that the closed fold hides.
+    pub(crate) folded: Vec<LogId>,
+    /// The sums of the whole host, which no filter changes.
+    pub(crate) digest: Digest,
     pub(crate) is_stale: bool,
 }
 
@@ -57,7 +58,7 @@ impl Default for LogTable {
             marks: BTreeSet::new(),
             page: None,
             scroll: 0,
-            selected: None,
+            selected_entry: None,
             anchor: CursorAnchor::Top,
             fold: RowFold::Closed,
             by_name: Vec::new(),
@@ -76,46 +77,18 @@ impl LogTable {
         self.is_stale = true;
     }
 
-    /// Returns the partitions that pass the filter in their order, folded ones included.
-    pub(crate) fn order(&self) -> &[LogId] {
-        &self.order
-    }
-
     /// Returns the selected partition; `None` if the cursor is on another kind of row.
     pub(crate) fn selected(&self) -> Option<LogId> {
-        match self.selected? {
+        match self.selected_entry? {
             RecoveryRow::Partition(id) => Some(id),
             RecoveryRow::Finding { .. } | RecoveryRow::Healthy | RecoveryRow::Minor => None,
         }
     }
 
-    /// Returns the rows of the table.
-    pub(crate) fn entries(&self) -> &[RecoveryRow] {
-        &self.entries
-    }
-
-    pub(crate) fn selected_entry(&self) -> Option<RecoveryRow> {
-        self.selected
-    }
-
     /// Returns the index of the selected row in [`LogTable::entries`].
     pub(crate) fn entry_cursor(&self) -> Option<usize> {
-        let selected = self.selected?;
+        let selected = self.selected_entry?;
         self.entries.iter().position(|&entry| entry == selected)
-    }
-
-    /// Returns the healthy partitions that the closed fold hides.
-    pub(crate) fn folded(&self) -> &[LogId] {
-        &self.folded
-    }
-
-    pub(crate) fn fold(&self) -> RowFold {
-        self.fold
-    }
-
-    /// Returns the sums of the whole host, which no filter changes.
-    pub(crate) fn digest(&self) -> &Digest {
-        &self.digest
     }
 
     /// Sorts the rows again if they, the filter or the order changed. The selection stays on its row.
@@ -134,9 +107,9 @@ impl LogTable {
         if self.anchor == CursorAnchor::Top {
             let is_metadata = |row: &PartitionRow| row.status() == RowStatus::MetadataLog;
             let first = self.entries.first().copied();
-            self.selected = first.filter(|entry| !entry.row(logs).is_some_and(is_metadata));
+            self.selected_entry = first.filter(|entry| !entry.row(logs).is_some_and(is_metadata));
         } else if self.entry_cursor().is_none() {
-            self.selected = cursor::moved_row(&self.entries, place, 0).copied();
+            self.selected_entry = cursor::moved_row(&self.entries, place, 0).copied();
         }
     }
 
@@ -146,7 +119,7 @@ impl LogTable {
         }
         let dir = logs.dir_of(row).map_or("", |dir| dir.label.as_str());
         let findings = row.findings.iter().map(|finding| finding.text.as_str());
-        let texts = [row.dir_name.as_str(), dir, row.word(), row.label()];
+        let texts = [row.dir_name.as_str(), dir, row.keyword(), row.label()];
         self.filter.lets_pass(texts.into_iter().chain(findings))
     }
 
@@ -212,7 +185,7 @@ impl LogTable {
     /// Puts the cursor on a partition. A folded partition gets its own row.
     pub fn select(&mut self, id: LogId) {
         self.anchor = CursorAnchor::Row;
-        self.selected = Some(RecoveryRow::Partition(id));
+        self.selected_entry = Some(RecoveryRow::Partition(id));
         self.page = None;
         self.scroll = 0;
         self.touch();
@@ -221,10 +194,9 @@ impl LogTable {
     /// Moves the cursor by `rows`, and stops at both ends.
     pub(crate) fn move_by(&mut self, rows: isize) {
         self.anchor = CursorAnchor::Row;
-        self.selected = cursor::moved_row(&self.entries, self.entry_cursor(), rows).copied();
+        self.selected_entry = cursor::moved_row(&self.entries, self.entry_cursor(), rows).copied();
     }
 
-    /// Opens a page at its first line.
     pub(crate) fn open(&mut self, page: RecoveryPage) {
         if page == RecoveryPage::Selected {
             self.anchor = CursorAnchor::Row;
@@ -249,7 +221,6 @@ impl LogTable {
     }
 }
 
-/// A page of text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RecoveryPage {
     /// The facts about the broker and its startup.
@@ -267,7 +238,6 @@ enum CursorAnchor {
     Row,
 }
 
-/// A row of the table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RecoveryRow {
     Partition(LogId),
@@ -462,7 +432,7 @@ mod tests {
 
     fn names(table: &LogTable, logs: &Logs) -> Vec<String> {
         let name = |&id: &LogId| logs.row(id).unwrap().dir_name.clone();
-        table.order().iter().map(name).collect()
+        table.order.iter().map(name).collect()
     }
 
     #[test]

@@ -91,9 +91,7 @@ impl<'a> Activity<'a> {
                 Meter::of_startup(startup.report.progress, Fraction::of(done, Some(total)))
             }
             Self::Preflight(work) | Self::Scan(work) | Self::Apply(work) => {
-                let dirs = || work.progress.dirs.iter();
-                let done = dirs().map(|dir| dir.logs_done).sum();
-                let total = dirs().map(|dir| dir.logs_total).sum();
+                let (done, total) = work.progress.logs();
                 let (read, to_read) = work.progress.bytes();
                 let is_scan = matches!(self, Self::Scan(_));
                 Meter {

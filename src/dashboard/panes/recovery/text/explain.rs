@@ -88,7 +88,6 @@ pub(crate) fn partition_finding(world: &World, row: &PartitionRow, found: &Findi
     notes
 }
 
-/// Describes the healthy partitions together.
 pub(crate) fn healthy(world: &World, tally: &PartitionTally) -> Vec<LabelledNote> {
     let result = match super::current_startup(world) {
         Some(_) => "Kafka reported no problem",
@@ -100,7 +99,7 @@ pub(crate) fn healthy(world: &World, tally: &PartitionTally) -> Vec<LabelledNote
         text::bytes(tally.bytes),
         text::plural(tally.segments, "segment", "segments"),
     );
-    vec![LabelledNote::new("", text).with(Urgency::Fine)]
+    vec![LabelledNote::plain(text).with(Urgency::Fine)]
 }
 
 /// Returns everything about a partition but its file operations, most important first.
@@ -124,7 +123,7 @@ pub(crate) fn partition(state: &State, row: &PartitionRow) -> Vec<LabelledNote> 
 
 fn more(count: usize, one: &str, many: &str) -> Option<LabelledNote> {
     let more = count.checked_sub(MAX_LISTED).filter(|&more| more > 0)?;
-    Some(LabelledNote::new("", format!("And {}.", text::plural(more as u64, one, many))))
+    Some(LabelledNote::plain(format!("And {}.", text::plural(more as u64, one, many))))
 }
 
 /// Says what Kafka does or would do with a partition, and what krescue can do.
@@ -151,7 +150,7 @@ pub(crate) fn outcome(state: &State, row: &PartitionRow) -> Vec<LabelledNote> {
             None => return notes,
         },
     };
-    notes.insert(0, LabelledNote::new("", text).with(urgency));
+    notes.insert(0, LabelledNote::plain(text).with(urgency));
     if let (RowStatus::ToTrim, Some(count)) = (row.status(), row.corrupt_records()) {
         let records = text::plural(count, "corrupt record", "corrupt records");
         let size = text::bytes(row.loss().bytes);
@@ -209,10 +208,10 @@ fn startup_events(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     let events = events.filter(|event| row.startup.is_some() && event.log == Some(row.id));
     let mut notes = Vec::new();
     for event in events.take(MAX_LISTED) {
-        let text = LabelledNote::new("Startup", sentence(&event.told.text));
+        let text = LabelledNote::new("Startup", sentence(&event.description.text));
         notes.push(text.with(severity_urgency(event.severity)));
-        if !event.told.next.is_empty() {
-            notes.push(LabelledNote::new("Fix", sentence(event.told.next)));
+        if !event.description.next.is_empty() {
+            notes.push(LabelledNote::new("Fix", sentence(event.description.next)));
         }
     }
     notes
@@ -229,7 +228,7 @@ fn decision(state: &State, row: &PartitionRow, ask: &LossDecision) -> Vec<Labell
     let logs = &state.shown().logs;
     let verb = if logs.is_refetched(row) { "delete and refetch" } else { "delete" };
     let text = format!("Kafka would {verb} {amount} at startup.");
-    let mut notes = vec![LabelledNote::new("", text).with(super::loss_urgency(logs, row))];
+    let mut notes = vec![LabelledNote::plain(text).with(super::loss_urgency(logs, row))];
     notes.extend(options(state.shown(), row));
     // The operator can quarantine an undamaged replica too, and there is then no reason to show.
     if (ask.decided, ask.reason) != (OnLoss::SetAside, crate::plan::LossReason::NotLoaded) {
@@ -280,7 +279,7 @@ pub(crate) fn sizes(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     if row.startup.is_some() {
         return notes;
     }
-    let Some(plan) = world.planned(row) else {
+    let Some(plan) = world.logs.planned(row) else {
         return notes;
     };
     let end = match &plan.verdict {
@@ -338,7 +337,7 @@ pub(crate) fn operations(world: &World, row: &PartitionRow, file: Option<&str>) 
     if row.startup.is_some() {
         return Vec::new();
     }
-    let Some(plan) = world.planned(row) else {
+    let Some(plan) = world.logs.planned(row) else {
         return Vec::new();
     };
     let (mut label, is_ours) = match &plan.verdict {

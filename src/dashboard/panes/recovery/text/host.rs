@@ -40,17 +40,14 @@ const MAX_EVENTS: usize = 20;
 /// Returns the most urgent fact for the corner of the frame. In order, that is work in progress, records at risk, a
 /// failed startup, other problems, a finished startup, and the result of the scan.
 pub(crate) fn headline(world: &World, digest: &Digest) -> Option<LabelledNote> {
-    let note = |text: String, urgency| Some(LabelledNote::new("", text).with(urgency));
+    let note = |text: String, urgency| Some(LabelledNote::plain(text).with(urgency));
     if let Some(activity) = Activity::of(world) {
         return note(activity_headline(activity), Urgency::Busy);
     }
     let total = &digest.total;
     if let Some(loss) = world.logs.at_risk(&digest.undecided) {
         let amount = loss_label(loss).unwrap_or_else(|| "data".to_owned());
-        let is_refetched = |id: &LogId| {
-            let row = world.logs.row(*id);
-            row.is_some_and(|row| world.logs.is_refetched(row))
-        };
+        let is_refetched = |id: &LogId| world.logs.row(*id).is_some_and(|row| world.logs.is_refetched(row));
         if !digest.undecided.iter().all(is_refetched) {
             return note(format!("{amount} at risk"), Urgency::Danger);
         }
@@ -76,9 +73,9 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<LabelledNote> {
     match total.count(RowStatus::ToTrim) {
         _ if total.partitions == 0 => None,
         // The cost of a crash shows the age of the saved scan.
-        _ if unread == total.partitions && !world.logs.crash_costs().is_empty() => None,
-        _ if unread == total.partitions => Some(LabelledNote::new("", "not scanned")),
-        _ if unread > 0 => Some(LabelledNote::new("", format!("{} not scanned", text::count(unread)))),
+        _ if unread == total.partitions && !world.logs.check.crash_costs.is_empty() => None,
+        _ if unread == total.partitions => Some(LabelledNote::plain("not scanned")),
+        _ if unread > 0 => Some(LabelledNote::plain(format!("{} not scanned", text::count(unread)))),
         count @ 1.. => note(format!("{} to trim", text::count(count)), Urgency::Work),
         0 if warnings > 0 => note(text::plural(warnings, "warning", "warnings"), Urgency::Work),
         0 => note("no damage in what startup reads".to_owned(), Urgency::Fine),
@@ -86,7 +83,7 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<LabelledNote> {
 }
 
 fn started_in(world: &World) -> String {
-    let time = world.logs.rates.startup_ms().map(elapsed);
+    let time = world.logs.rates.startup_ms.map(elapsed);
     time.map_or_else(|| "started".to_owned(), |time| format!("started in {time}"))
 }
 
@@ -126,17 +123,13 @@ pub(crate) fn counts(tally: &PartitionTally) -> Vec<LabelledNote> {
     ];
     let part = |(status, one, many)| {
         let count = Some(tally.count(status)).filter(|&count| count > 0)?;
-        Some(LabelledNote::new("", text::plural(count, one, many)).with(status_urgency(status)))
+        Some(LabelledNote::plain(text::plural(count, one, many)).with(status_urgency(status)))
     };
     let mut parts: Vec<LabelledNote> = LABELS.into_iter().filter_map(part).collect();
     if let left @ 1.. = tally.count(RowStatus::InProgress) + tally.count(RowStatus::Waiting) {
-        parts.push(LabelledNote::new("", format!("{} to go", text::count(left))));
+        parts.push(LabelledNote::plain(format!("{} to go", text::count(left))));
     }
     parts
-}
-
-fn loss_verb(logs: &Logs, row: &PartitionRow) -> &'static str {
-    if logs.is_refetched(row) { "refetch" } else { "lose" }
 }
 
 /// Returns the result of a partition in one table cell.
@@ -146,7 +139,8 @@ pub(crate) fn result(logs: &Logs, row: &PartitionRow, meter: Option<Meter>) -> S
     }
     match (row.status(), loss_label(logs.loss_of(row))) {
         (RowStatus::NeedsDecision | RowStatus::Postponed, Some(amount)) => {
-            format!("Would {} {amount}", loss_verb(logs, row))
+            let verb = if logs.is_refetched(row) { "refetch" } else { "lose" };
+            format!("Would {verb} {amount}")
         }
         (RowStatus::ToTrim, Some(amount)) => match row.worst().filter(|finding| finding.lost_bytes > 0) {
             Some(finding) => format!("Trim {amount}: {}", recovery::code(finding.code)),
@@ -198,15 +192,13 @@ pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
 
 /// Says what is going on or what happened last, most important sentence first.
 pub(crate) fn status(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
-    let plain = |text: String| LabelledNote::new("", text);
     let mut notes = Vec::new();
     match (Activity::of(world), current_startup(world)) {
-        (Some(Activity::Scan(_)), _) if !is_stopped(world) => {
-            let text = "Scanning at a limited rate, because the broker may be running.";
-            notes.push(plain(text.to_owned()));
+        (Some(Activity::Scan(_)), _) if world.may_be_running() => {
+            notes.push(LabelledNote::plain("Scanning at a limited rate, because the broker may be running."));
         }
         (Some(Activity::Preflight(_) | Activity::Scan(_)), _) => {}
-        (Some(Activity::Apply(work)), _) => notes.push(plain(applying(work))),
+        (Some(Activity::Apply(work)), _) => notes.push(LabelledNote::plain(applying(work))),
         (_, Some(startup)) => notes.extend(startup_notes(world, startup, digest)),
         (_, None) => {
             notes.extend(last_job(world, now).map(|note| LabelledNote { label: "", ..note }));
@@ -214,10 +206,6 @@ pub(crate) fn status(world: &World, digest: &Digest, now: Timestamp) -> Vec<Labe
         }
     }
     notes
-}
-
-fn is_stopped(world: &World) -> bool {
-    matches!(world.broker_state(), Some(BrokerRunState::Down) | None)
 }
 
 fn applying(work: &RunningWork) -> String {
@@ -259,17 +247,17 @@ fn startup_notes(world: &World, startup: &WatchedStartup, digest: &Digest) -> Ve
                     (format!("It reported {losses}."), Some(Urgency::Danger))
                 }
             };
-            notes.push(LabelledNote::new("", format!("{text} {losses}")).with(urgency));
+            notes.push(LabelledNote::plain(format!("{text} {losses}")).with(urgency));
         }
         Some(_) => {
             let text = "The startup failed. Kafka repeats the whole recovery next time.";
-            notes.push(LabelledNote::new("", text).with(Urgency::Danger));
+            notes.push(LabelledNote::plain(text).with(Urgency::Danger));
         }
         None => {}
     }
     if let Some(seen) = report.catch_up.as_ref().filter(|seen| seen.is_behind()) {
         let text = format!("The broker is {}.", progress::catch_up(seen, report.at));
-        notes.insert(0, LabelledNote::new("", text).with(Urgency::Busy));
+        notes.insert(0, LabelledNote::plain(text).with(Urgency::Busy));
     }
     notes
 }
@@ -278,7 +266,6 @@ fn startup_notes(world: &World, startup: &WatchedStartup, digest: &Digest) -> Ve
 /// scan.
 fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
     let total = &digest.total;
-    let plain = |text: String| LabelledNote::new("", text);
     if total.count(RowStatus::NotScanned) > 0 {
         let reads = text::bytes(total.startup_bytes);
         let size = text::bytes(total.bytes);
@@ -290,20 +277,20 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
             _ => Some(format!("At startup, Kafka reads {reads} of {size}.")),
         };
         let hint = "Press S to scan for damage.".to_owned();
-        let mut sentences: Vec<LabelledNote> = [hint].into_iter().chain(cost).map(plain).collect();
+        let mut sentences: Vec<LabelledNote> = [hint].into_iter().chain(cost).map(LabelledNote::plain).collect();
         if world.is_live() {
             sentences.reverse();
         }
         return sentences;
     }
     if let Some(text) = world.logs.report().and_then(|report| crash_reads_text(&report.saved_scan)) {
-        return vec![plain(text)];
+        return vec![LabelledNote::plain(text)];
     }
     let scan = world.work.as_ref();
     let scan = scan.filter(|work| matches!(work.kind, WorkKind::Scan | WorkKind::Verify));
     // The progress also counts the bytes that a saved scan has spared.
     let has_read_all = world.logs.report().is_none_or(|report| !report.saved_scan.was_trusted());
-    let text = match (scan.filter(|work| has_read_all && work.progress.bytes().0 > 0), world.logs.scanned_at()) {
+    let text = match (scan.filter(|work| has_read_all && work.progress.bytes().0 > 0), world.logs.scanned_at) {
         (Some(work), _) => {
             let rate = work.mean_rate().map(|rate| format!(" at {}", text::rate(rate)));
             format!(
@@ -317,7 +304,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
         (None, Some(at)) => format!("Scanned {}.", age(at, now)),
         (None, None) => return Vec::new(),
     };
-    vec![plain(text)]
+    vec![LabelledNote::plain(text)]
 }
 
 /// Says why there are no partitions to show; `None` if there are some.
@@ -328,13 +315,13 @@ pub(crate) fn empty(world: &World, digest: &Digest) -> Option<LabelledNote> {
     Some(match (&world.list_error, world.listed) {
         (Some(cause), _) => {
             let text = format!("{} Press r to try again.", sentence(cause));
-            LabelledNote::new("", text).with(Urgency::Danger)
+            LabelledNote::plain(text).with(Urgency::Danger)
         }
-        (None, None) => LabelledNote::new("", "Listing the log dirs."),
+        (None, None) => LabelledNote::plain("Listing the log dirs."),
         (None, Some(_)) if world.logs.dirs.is_empty() => {
-            LabelledNote::new("", "No log dirs were found. Start krescue with --config or --log-dirs.")
+            LabelledNote::plain("No log dirs were found. Start krescue with --config or --log-dirs.")
         }
-        (None, Some(_)) => LabelledNote::new("", "The log dirs have no partitions. Press r to list them again."),
+        (None, Some(_)) => LabelledNote::plain("The log dirs have no partitions. Press r to list them again."),
     })
 }
 
@@ -352,7 +339,7 @@ pub(crate) fn startup_alerts(state: &State) -> Vec<LabelledNote> {
             None => notes.extend(risks(state, startup)),
             Some(StartupEnd::Up) => {}
             Some(end) => {
-                notes.extend(failure(state, end, progress::ended_by(end, startup.report.kernel_kill.as_ref())))
+                notes.extend(failure(state, end, &progress::ended_by(end, startup.report.kernel_kill.as_ref())));
             }
         }
         notes.extend(events(startup));
@@ -363,15 +350,15 @@ pub(crate) fn startup_alerts(state: &State) -> Vec<LabelledNote> {
         if watched.is_none_or(WatchedStartup::is_up)
             && let Some(last) = history.failed.last()
         {
-            notes.extend(failure(state, &last.end, progress::ended(&last.end)));
+            notes.extend(failure(state, &last.end, &progress::ended(&last.end)));
         }
         notes.extend(kill_risk_notes(history));
     }
     notes
 }
 
-fn failure(state: &State, end: &StartupEnd, description: impl AsRef<str>) -> Vec<LabelledNote> {
-    let mut notes = vec![LabelledNote::new("Failed", sentence(description.as_ref())).with(Urgency::Danger)];
+fn failure(state: &State, end: &StartupEnd, description: &str) -> Vec<LabelledNote> {
+    let mut notes = vec![LabelledNote::new("Failed", sentence(description)).with(Urgency::Danger)];
     if let StartupEnd::Died { cause } = end {
         if state.has_kafka_log_tab() {
             notes.push(LabelledNote::new("Log", "Press 8 to see this error in Kafka's log."));
@@ -384,7 +371,7 @@ fn failure(state: &State, end: &StartupEnd, description: impl AsRef<str>) -> Vec
 fn risks(state: &State, startup: &WatchedStartup) -> Vec<LabelledNote> {
     let check = state.shown().logs.startup_check();
     let bytes = check.and_then(|check| check.offline_read_bytes);
-    let forecast = startup.foresight(OfflineReads { rate: state.shown().measured_rate, bytes });
+    let forecast = startup.forecast(OfflineReads { rate: state.shown().measured_rate, bytes });
     let mut notes = Vec::new();
     let certain = forecast.killed.map(|text| (text, "Will", Urgency::Danger));
     let possible = forecast.limit.map(|text| (text, "May", Urgency::Work));
@@ -422,11 +409,11 @@ fn events(startup: &WatchedStartup) -> Vec<LabelledNote> {
     let mut notes = Vec::new();
     let of_host = startup.troubles.iter().filter(|event| event.log.is_none());
     for event in of_host.clone().take(MAX_EVENTS) {
-        let name = event.told.partition.as_ref().map(|partition| format!("{partition}: "));
-        let text = format!("{}{}", name.unwrap_or_default(), sentence(&event.told.text));
+        let name = event.description.partition.as_ref().map(|partition| format!("{partition}: "));
+        let text = format!("{}{}", name.unwrap_or_default(), sentence(&event.description.text));
         notes.push(LabelledNote::new("Event", text).with(severity_urgency(event.severity)));
-        if !event.told.next.is_empty() {
-            notes.push(LabelledNote::new("Fix", sentence(event.told.next)));
+        if !event.description.next.is_empty() {
+            notes.push(LabelledNote::new("Fix", sentence(event.description.next)));
         }
     }
     if let more @ 1.. = of_host.count().saturating_sub(MAX_EVENTS) {
@@ -508,7 +495,7 @@ pub(crate) fn job_effect(world: &World, job: &str, did: &PlanSummary) -> String 
 pub(crate) fn broker_facts(state: &State) -> Vec<LabelledNote> {
     let world = state.shown();
     let Some(broker) = &world.broker else {
-        return vec![LabelledNote::new("", "No broker is open yet.")];
+        return vec![LabelledNote::plain("No broker is open yet.")];
     };
     let mut notes = Vec::new();
     if let Some(startup) = current_startup(world).filter(|startup| startup.goes_on()) {
@@ -596,10 +583,8 @@ fn identity(broker: &BrokerFacts, is_controller: bool) -> Vec<LabelledNote> {
         BrokerRunState::Running { pid: None } => "running (its lock is held)".to_owned(),
         BrokerRunState::Unknown { why } => format!("may be running: {why}"),
     };
-    let config = broker
-        .config
-        .as_ref()
-        .map_or_else(|| "None. The log dirs come from --log-dirs.".to_owned(), |path| path.display().to_string());
+    let config = broker.config.as_ref().map(|path| path.display().to_string());
+    let config = config.unwrap_or_else(|| "None. The log dirs come from --log-dirs.".to_owned());
     let mut notes = vec![
         if is_controller {
             LabelledNote::new("Node", format!("Controller {node}, {process}"))

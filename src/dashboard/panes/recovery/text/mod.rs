@@ -29,6 +29,10 @@ impl LabelledNote {
         Self { label, text: text.into(), urgency: None }
     }
 
+    pub(crate) fn plain(text: impl Into<String>) -> Self {
+        Self::new("", text)
+    }
+
     pub(crate) fn with(mut self, urgency: impl Into<Option<Urgency>>) -> Self {
         self.urgency = urgency.into();
         self
@@ -118,7 +122,6 @@ fn age(then: Timestamp, now: Timestamp) -> String {
 
 #[cfg(test)]
 mod tests {
-
     use crate::plan::{Quarantine, Step, StepAction};
     use crate::present::recovery::step;
     use crate::present::text::sentence;

@@ -11,6 +11,7 @@ use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Rows, TableRow, Theme, size_bar};
 use crate::dashboard::state::State;
+use crate::dashboard::verdict::wording::dir_label;
 use crate::plan::preflight::ASSUMED_RATES;
 use crate::present::prescan::{CrashCost, faster_recovery_hint};
 use crate::present::text;
@@ -25,7 +26,7 @@ pub(super) const COLUMN: &str = "AFTER A CRASH";
 
 /// Returns the box, if the cost is known. The Broker page has the rows that do not fit.
 pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
-    let costs = state.shown().logs.crash_costs();
+    let costs = &state.shown().logs.check.crash_costs;
     if costs.is_empty() {
         return None;
     }
@@ -59,10 +60,8 @@ pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
 }
 
 fn cells(state: &State, cost: &CrashCost) -> [String; 4] {
-    let dir = state.shown().logs.dirs.iter().find(|dir| dir.path == cost.dir);
-    let name = dir.map_or_else(|| cost.dir.display().to_string(), |dir| dir.label.clone());
     [
-        cut_middle(&name, MAX_NAME_WIDTH),
+        cut_middle(&dir_label(state.shown(), &cost.dir), MAX_NAME_WIDTH),
         cost.kafka_alone.text(),
         cost.saved.map_or_else(|| "no saved scan".to_owned(), |saved| saved.rest.text()),
         cost.saved.map_or_else(String::new, |saved| text::duration(saved.age_seconds(state.now))),
@@ -72,9 +71,9 @@ fn cells(state: &State, cost: &CrashCost) -> [String; 4] {
 /// Draws the partitions of which Kafka would recover the most.
 pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let logs = &state.shown().logs;
-    let ids = &state.view.table.digest().costliest;
+    let ids = &state.view.table.digest.costliest;
     let partition = |index: usize| logs.row(*ids.get(index)?);
-    let most = partition(0).and_then(|row| row.startup_reads).unwrap_or(0);
+    let largest = partition(0).and_then(|row| row.startup_reads).unwrap_or(0);
     let has_titles = area.height > 2 || area.height > 1 && ids.len() == 1;
     let title = |title| if has_titles { title } else { "" };
     let mut columns = vec![Column::name(title("PARTITION"))];
@@ -86,7 +85,7 @@ pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &m
         let bytes = row.startup_reads.unwrap_or(0);
         let mut cells = vec![Cell::text(&row.dir_name, theme.text)];
         cells.extend(has_titles.then(|| Cell::text(row.bytes.map_or_default(text::bytes), theme.text)));
-        cells.push(Cell::drawn(move |width| size_bar(bytes, most, width, theme.bar, theme)));
+        cells.push(Cell::drawn(move |width| size_bar(bytes, largest, width, theme.bar, theme)));
         cells.push(Cell::text(text::bytes(bytes), theme.text));
         TableRow::new(cells)
     };

@@ -41,26 +41,16 @@ const FIELDS_WIDTH: usize = 50;
 /// The scroll positions of an open partition.
 #[derive(Debug, Default)]
 pub(super) struct DetailView {
-    list: DataTable,
-    text: Viewport,
+    pub(super) list: DataTable,
+    pub(super) text: Viewport,
 }
 
 impl DetailView {
-    /// Returns how many rows of the list fit.
-    pub(crate) fn page(&self) -> u16 {
-        self.list.page()
-    }
-
-    /// Returns the largest scroll position of the text.
-    pub(super) fn scroll_end(&self) -> usize {
-        self.text.end
-    }
-
     pub(crate) fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let world = state.shown();
         let Some((detail, row)) = state.view.detail.as_ref().zip(state.selected_log()) else {
             let frame = PaneFrame::of_sizes(PaneId::Recovery, state).border(theme.key);
-            let note = LabelledNote::new("", "This partition no longer exists. Press Esc to go back.");
+            let note = LabelledNote::plain("This partition no longer exists. Press Esc to go back.");
             notes::prose(&[note], theme).render(frame.render(theme, area, buf), buf);
             return;
         };
@@ -153,7 +143,7 @@ fn finding(row: &PartitionRow, item: Option<DetailItem>) -> Option<&Finding> {
 
 fn segment<'a>(world: &'a World, row: &PartitionRow, item: Option<DetailItem>) -> Option<&'a SegmentSummary> {
     match item? {
-        DetailItem::Segment(index) => world.planned(row)?.segments.get(index),
+        DetailItem::Segment(index) => world.logs.planned(row)?.segments.get(index),
         DetailItem::Finding(_) => None,
     }
 }
@@ -234,9 +224,7 @@ fn hex_lines(view: Option<&BytesView>, theme: &Theme, width: u16) -> Vec<Line<'s
 
 /// Returns the hex and the text of the bytes at `start`.
 fn hex_row(view: &BytesView, start: u64, bytes: &[u8], row_len: usize, theme: &Theme) -> Vec<Span<'static>> {
-    let style = |at: u64| {
-        if at >= view.position.0 { theme.warn } else { theme.text }
-    };
+    let style = |at: u64| if at >= view.position.0 { theme.warn } else { theme.text };
     let printable = |byte: u8| match byte {
         b' '..=b'~' => char::from(byte),
         _ => '.',

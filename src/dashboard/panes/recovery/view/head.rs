@@ -14,7 +14,7 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Paragraph, Widget as _};
 
 use super::notes;
-use crate::dashboard::kit::view::canvas::width;
+use crate::dashboard::kit::view::canvas::{self, width};
 use crate::dashboard::kit::view::{
     Cell, Column, DataTable, Prose, Rows, TableRow, Theme, gauge, sparkline, stacked_bar, thin_line,
 };
@@ -51,7 +51,6 @@ const TIME_LEFT_CELL: usize = 4;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trend {
     Inline,
-    /// In a chart of its own.
     Separate,
 }
 
@@ -69,7 +68,7 @@ impl Head {
     /// counts, a bar for each log dir, the throughput and the status, and the startup phases.
     pub(super) fn new(state: &State, theme: &Theme, width: u16, height: u16, trend: Trend) -> Self {
         let world = state.shown();
-        let digest = state.view.table.digest();
+        let digest = &state.view.table.digest;
         let mut free = usize::from(height);
         let mut take = |lines: usize| {
             let fits = lines <= free;
@@ -96,7 +95,7 @@ impl Head {
         let status = shown.flatten().collect();
         Self {
             phases: phases(world, theme).filter(|line| line.width() <= width.into() && take(1)),
-            bars: lines(bars),
+            bars: canvas::cells(bars),
             status,
             counts,
         }
@@ -113,7 +112,7 @@ impl Head {
 
     /// Returns the lines of the status and the counts.
     pub(super) fn bottom_height(&self) -> u16 {
-        lines(self.status.len() + self.counts.len())
+        canvas::cells(self.status.len() + self.counts.len())
     }
 
     /// Draws the phases and the bars in `top`, and the status and the counts in `bottom`.
@@ -121,24 +120,20 @@ impl Head {
         let heights = [u16::from(self.phases.is_some()), self.bars];
         let [phases, bars] = Layout::vertical(heights.map(Constraint::Length)).areas(top);
         Paragraph::new(self.phases.unwrap_or_default()).render(phases, buf);
-        render_bars(state.shown(), state.view.table.digest(), theme, bars, buf);
+        render_bars(state.shown(), &state.view.table.digest, theme, bars, buf);
         Paragraph::new([self.status, self.counts].concat()).render(bottom, buf);
     }
 }
 
-pub(super) fn lines(count: usize) -> u16 {
-    u16::try_from(count).unwrap_or(u16::MAX)
-}
-
 pub(super) fn headline(state: &State, theme: &Theme) -> Option<Span<'static>> {
-    let note = host::headline(state.shown(), state.view.table.digest())?;
+    let note = host::headline(state.shown(), &state.view.table.digest)?;
     Some(Span::styled(note.text, notes::style(note.urgency, theme)))
 }
 
 /// Returns the count line, each count in its color.
 pub(super) fn counts(state: &State, theme: &Theme) -> Vec<Span<'static>> {
     let mut spans = Vec::new();
-    for note in host::counts(&state.view.table.digest().total) {
+    for note in host::counts(&state.view.table.digest.total) {
         if !spans.is_empty() {
             spans.push(Span::styled(", ", theme.text));
         }
@@ -168,7 +163,7 @@ fn phases(world: &World, theme: &Theme) -> Option<Line<'static>> {
 fn throughput(state: &State, theme: &Theme, available: u16, trend: Trend) -> Option<Line<'static>> {
     let world = state.shown();
     let rate = Activity::of(world)?.total().rate.map(text::rate);
-    let slowest = host::slowest_text(world, state.view.table.digest());
+    let slowest = host::slowest_text(world, &state.view.table.digest);
     let both = [rate.as_deref(), slowest.as_deref()];
     let both = both.into_iter().flatten().collect::<Vec<_>>().join("  ");
     let mut candidates = [Some(both), slowest, rate].into_iter().flatten();

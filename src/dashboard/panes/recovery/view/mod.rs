@@ -25,14 +25,14 @@ use ratatui::layout::{Constraint, Layout, Margin, Rect, Spacing};
 use ratatui::text::{Line, Span};
 
 use self::detail::DetailView;
-use self::head::{Head, Trend, lines};
+use self::head::{Head, Trend};
 use self::notes::{TextBox, Viewport};
 use self::table::{Grid, Listing};
 use super::state::{RecoveryPage, RecoveryRow};
 use super::text::{LabelledNote, explain, host};
 use crate::check::verdict::Urgency;
 use crate::dashboard::action::{Action, FormKind, PaneId};
-use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
+use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme, canvas};
 use crate::dashboard::kit::{RowFold, minor_label};
 use crate::dashboard::panes::segments::view::partition;
 use crate::dashboard::screen::keymap::{
@@ -40,6 +40,7 @@ use crate::dashboard::screen::keymap::{
 };
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::PartitionRow;
 use crate::dashboard::state::logs::status::RowStatus;
 use crate::present::text;
 
@@ -84,7 +85,6 @@ static PAGE_KEYS: [Binding; 2] = [
     binding(&[Char('b')], "b", "Show or close the broker's facts", act(Action::Choose('b'))),
 ];
 
-/// The Recovery pane.
 #[derive(Debug, Default)]
 pub(crate) struct RecoveryPane {
     table: DataTable,
@@ -125,7 +125,7 @@ impl Pane for RecoveryPane {
     fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
         let view = &state.view;
         let page = match (&view.detail, view.table.page) {
-            (Some(_), _) => self.detail.page(),
+            (Some(_), _) => self.detail.list.page(),
             (None, Some(_)) => self.page.height,
             (None, None) => self.table.page(),
         };
@@ -133,12 +133,10 @@ impl Pane for RecoveryPane {
         let action = tables.find_map(|table| keymap::find(table, key, page))?;
         // Only the pane knows how many lines a text has, so it stops the scrolling at the end.
         let scroll = view.table.scroll;
-        let scroll_to = |line: usize| Action::MoveBy(line.min(self.page.end).cast_signed() - scroll.cast_signed());
         let is_page = view.detail.is_none() && view.table.page.is_some();
         Some(match action {
-            Action::Choose('J') if scroll >= self.detail.scroll_end() => Action::Nothing,
-            Action::MoveBy(step) if is_page => scroll_to(scroll.min(self.page.end).saturating_add_signed(step)),
-            Action::Last if is_page => scroll_to(usize::MAX),
+            Action::Choose('J') if scroll >= self.detail.text.end => Action::Nothing,
+            action @ (Action::MoveBy(_) | Action::Last) if is_page => self.page.limit(action, scroll),
             action => action,
         })
     }
@@ -158,7 +156,7 @@ impl Pane for RecoveryPane {
         if table.page.is_some() {
             return vec![hint("↑↓", "Scroll"), back];
         }
-        let mut hints = match (table.selected_entry(), table.fold()) {
+        let mut hints = match (table.selected_entry, table.fold) {
             (Some(RecoveryRow::Healthy | RecoveryRow::Minor), RowFold::Closed) => vec![hint("Enter", "Unfold")],
             (Some(RecoveryRow::Healthy | RecoveryRow::Minor), RowFold::Open) => vec![hint("Enter", "Fold")],
             (Some(RecoveryRow::Partition(_)), _) => vec![hint("Enter", "Open"), hint("V", "Records")],
@@ -218,8 +216,9 @@ impl RecoveryPane {
         head.render(state, theme, [top, bottom], buf);
         head::render_chart(world, theme, chart, buf);
         notice.render(notice_area, buf);
-        if !view.entries().is_empty() {
-            listing(state, theme).render(&mut self.table, table, buf);
+        if !view.entries.is_empty() {
+            let listing = Listing { world, digest: &view.digest, entries: &view.entries, view: Some(view), theme };
+            listing.render(&mut self.table, table, buf);
         }
         let grid = folded(state);
         let names = rest.inner(Margin::new(2, 0));
@@ -240,18 +239,13 @@ fn key_tables(state: &State) -> [&'static [Binding]; 2] {
     }
 }
 
-fn listing<'a>(state: &'a State, theme: &'a Theme) -> Listing<'a> {
-    let view = &state.view.table;
-    Listing { world: state.shown(), digest: view.digest(), entries: view.entries(), view: Some(view), theme }
-}
-
 fn folded(state: &State) -> Grid<'_> {
-    Grid::new(state.shown(), state.view.table.folded())
+    Grid::new(state.shown(), &state.view.table.folded)
 }
 
 /// Returns the lines of the whole table, header included.
 fn table_lines(state: &State) -> u16 {
-    lines(state.view.table.entries().len()).saturating_add(1)
+    canvas::cells(state.view.table.entries.len()).saturating_add(1)
 }
 
 fn needs_decision(state: &State) -> bool {
@@ -263,32 +257,30 @@ fn notice(state: &State) -> Option<LabelledNote> {
     let view = &state.view.table;
     let mut parts = Vec::new();
     if view.filter.is_active() {
-        let shown = text::plural(view.order().len() as u64, "partition matches", "partitions match");
+        let shown = text::plural(view.order.len() as u64, "partition matches", "partitions match");
         parts.push(format!("{shown} /{}/. Press Esc to clear the filter.", view.filter.text()));
     }
     if !view.marks.is_empty() {
         parts.push(format!("{} marked.", text::count(view.marks.len() as u64)));
     }
-    let selection = (!parts.is_empty()).then(|| LabelledNote::new("", parts.join(" ")));
-    host::empty(state.shown(), view.digest()).or(selection)
+    let selection = (!parts.is_empty()).then(|| LabelledNote::plain(parts.join(" ")));
+    host::empty(state.shown(), &view.digest).or(selection)
 }
 
 /// Returns the title and the whole text of the selected row.
 fn selected(state: &State) -> Option<(String, Vec<LabelledNote>)> {
     let logs = &state.shown().logs;
     let view = &state.view.table;
-    let entry = view.selected_entry()?;
+    let entry = view.selected_entry?;
     Some(match (entry.row(logs), entry.finding(logs)) {
         (Some(row), _) => (row.dir_name.clone(), explain::partition(state, row)),
         (_, Some((dir, finding))) => (explain::subject(dir, finding), explain::finding(finding)),
         (None, None) if entry == RecoveryRow::Minor => {
-            let label = minor_label(view.digest().unread_minor.partitions);
-            (
-                "Empty and internal partitions".to_owned(),
-                vec![LabelledNote::new("", format!("Press Enter to list or fold {label}."))],
-            )
+            let label = minor_label(view.digest.unread_minor.partitions);
+            let note = LabelledNote::plain(format!("Press Enter to list or fold {label}."));
+            ("Empty and internal partitions".to_owned(), vec![note])
         }
-        (None, None) => ("Healthy partitions".to_owned(), explain::healthy(state.shown(), &view.digest().healthy)),
+        (None, None) => ("Healthy partitions".to_owned(), explain::healthy(state.shown(), &view.digest.healthy)),
     })
 }
 
@@ -303,12 +295,10 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
             on_click: needs_decision(state).then_some(FormKind::FirstStep),
         }
     });
-    let has_nothing_to_explain = match state.view.table.selected_entry() {
-        Some(RecoveryRow::Finding { .. }) => false,
-        _ => state
-            .selected_log()
-            .is_none_or(|row| matches!(row.status(), RowStatus::Ok | RowStatus::NotScanned | RowStatus::MetadataLog)),
-    };
+    let is_finding = matches!(state.view.table.selected_entry, Some(RecoveryRow::Finding { .. }));
+    let status = state.selected_log().map(PartitionRow::status);
+    let has_nothing_to_explain =
+        !is_finding && matches!(status, None | Some(RowStatus::Ok | RowStatus::NotScanned | RowStatus::MetadataLog));
     let cost_box = if has_nothing_to_explain { crash_cost::text_box(state, theme) } else { None };
     let mut facts = host::startup_alerts(state);
     // Once the broker is up, only a danger matters more than the cost of a crash.
@@ -321,10 +311,7 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
         key: 'b',
         on_click: None,
     };
-    let is_problem = match state.view.table.selected_entry() {
-        Some(RecoveryRow::Finding { .. }) => true,
-        _ => state.selected_log().is_some_and(|row| row.status().is_problem()),
-    };
+    let is_problem = is_finding || status.is_some_and(RowStatus::is_problem);
     match cost_box.or(row_box) {
         Some(row_box) if width >= WIDE => vec![row_box, broker_box],
         Some(row_box) if is_problem || !has_alerts => vec![row_box],

@@ -27,9 +27,7 @@ pub(super) fn style(urgency: Option<Urgency>, theme: &Theme) -> Style {
 pub(super) fn spans(note: &LabelledNote, theme: &Theme) -> Vec<Span<'static>> {
     let style = style(note.urgency, theme);
     let spans = with_keys(&note.text, theme).into_iter();
-    let styled = |span: Span<'static>| {
-        if span.style == theme.text { span.style(style) } else { span }
-    };
+    let styled = |span: Span<'static>| if span.style == theme.text { span.style(style) } else { span };
     spans.map(styled).collect()
 }
 
@@ -56,7 +54,7 @@ pub(super) struct TextBox {
     pub(crate) prose: Prose,
     /// The key that opens the whole text.
     pub(crate) key: char,
-    /// The key that a click on the text presses.
+    /// The form that a click on the text opens.
     pub(crate) on_click: Option<FormKind>,
 }
 
@@ -82,7 +80,7 @@ impl TextBox {
             }
             if free > 2 {
                 lines.extend(paragraph.into_iter().take(free - 1));
-                let rest = LabelledNote::new("", format!("Press {} to read the rest.", self.key));
+                let rest = LabelledNote::plain(format!("Press {} to read the rest.", self.key));
                 lines.push(spans(&rest, theme).into());
             }
             let hint = format!(" {} More ▼ ", self.key);
@@ -116,8 +114,7 @@ impl Viewport {
         let end = lines.len().saturating_sub(area.height.into());
         let shown = lines.into_iter().skip(scroll.min(end));
         Paragraph::new(shown.take(area.height.into()).collect::<Vec<_>>()).render(area, buf);
-        let height = area.height;
-        Self { height, end }
+        Self { height: area.height, end }
     }
 
     /// Turns a move from line `scroll` into one that stops at both ends. Only the pane knows how many lines there are.

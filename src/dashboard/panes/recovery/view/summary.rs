@@ -7,11 +7,11 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::head::{self, Head, Trend, lines};
+use super::head::{self, Head, Trend};
 use super::table::{Grid, Listing};
 use super::{crash_cost, notes};
 use crate::check::verdict::Urgency;
-use crate::dashboard::kit::view::{DataTable, Theme};
+use crate::dashboard::kit::view::{DataTable, Theme, canvas};
 use crate::dashboard::panes::recovery::state::progress::Activity;
 use crate::dashboard::panes::recovery::text::{LabelledNote, host};
 use crate::dashboard::screen::pane::{Height, Summary};
@@ -52,7 +52,7 @@ impl Summary for RecoverySummary {
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let world = state.shown();
-        let digest = state.view.table.digest();
+        let digest = &state.view.table.digest;
         if digest.notable.is_empty()
             && let Some(note) = host::empty(world, digest)
         {
@@ -69,7 +69,7 @@ impl Summary for RecoverySummary {
 
 /// Returns the lines of the table, header included.
 fn table_height(state: &State) -> u16 {
-    let rows = lines(state.view.table.digest().notable.len());
+    let rows = canvas::cells(state.view.table.digest.notable.len());
     rows.saturating_add(rows.min(1))
 }
 
@@ -85,16 +85,16 @@ impl<'a> Filler<'a> {
         if world.is_live() && Activity::of(world).is_none() {
             Self::CrashCost(state)
         } else {
-            Self::Names(Grid::new(world, &state.view.table.digest().quiet))
+            Self::Names(Grid::new(world, &state.view.table.digest.quiet))
         }
     }
 
     fn height(&self, width: u16) -> u16 {
         match self {
             Self::Names(grid) => grid.height(width),
-            Self::CrashCost(state) => match state.view.table.digest().costliest.len() {
+            Self::CrashCost(state) => match state.view.table.digest.costliest.len() {
                 0 => 0,
-                rows => lines(rows + 1),
+                rows => canvas::cells(rows + 1),
             },
         }
     }
@@ -109,7 +109,7 @@ impl<'a> Filler<'a> {
 
 /// Draws the cost of a crash and the partitions that cause most of it. The other sentences follow if there is room.
 fn render_crash_cost(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let status = host::status(state.shown(), state.view.table.digest(), state.now);
+    let status = host::status(state.shown(), &state.view.table.digest, state.now);
     let shown = if area.height < MIN_TABLE_HEIGHT { status.get(..1).unwrap_or_default() } else { &status };
     let rest = notes::prose(shown, theme).render(area, buf);
     crash_cost::render_costliest(state, theme, rest, buf);
@@ -119,7 +119,7 @@ fn render_crash_cost(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer)
 /// order.
 fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let world = state.shown();
-    let digest = state.view.table.digest();
+    let digest = &state.view.table.digest;
     let wanted = table_height(state);
     let budget = area.height - wanted.min(area.height * 2 / 5);
     let mut head = Head::new(state, theme, area.width, budget, Trend::Inline);
@@ -168,12 +168,12 @@ fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
 /// Draws the bars or the worst rows, the most important sentence and the counts in up to four lines.
 fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let world = state.shown();
-    let digest = state.view.table.digest();
+    let digest = &state.view.table.digest;
     let fits = |line: &Line<'_>| line.width() <= usize::from(area.width);
     let counts = Line::from(head::counts(state, theme));
     let sentences = sentences(state).into_iter();
     let lead = sentences.map(|note| Line::from(notes::spans(&note, theme))).find(fits);
-    let dirs = lines(world.logs.dirs.len());
+    let dirs = canvas::cells(world.logs.dirs.len());
     let mut text = Vec::new();
     match lead {
         Some(lead) => {
@@ -190,19 +190,16 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         None => text.push(counts),
     }
     text.truncate(usize::from(area.height.saturating_sub(1).max(1)));
-    let free = area.height.saturating_sub(lines(text.len()));
+    let free = area.height.saturating_sub(canvas::cells(text.len()));
     // Once nothing is in progress, the worst rows say more than the bars.
-    let rows = if Activity::of(world).is_none() { lines(digest.notable.len()).min(free) } else { 0 };
+    let rows = if Activity::of(world).is_none() { canvas::cells(digest.notable.len()).min(free) } else { 0 };
     let bar_lines = if dirs <= free - rows { dirs } else { (free - rows).min(1) };
     let heights = [Constraint::Length(bar_lines), Constraint::Length(rows), Constraint::Fill(1)];
     let [top, table, bottom] = Layout::vertical(heights).areas(area);
     head::render_bars(world, digest, theme, top, buf);
     if rows > 0 {
-        Listing { world, digest, entries: &digest.notable, view: None, theme }.render(
-            &mut DataTable::default(),
-            table,
-            buf,
-        );
+        let listing = Listing { world, digest, entries: &digest.notable, view: None, theme };
+        listing.render(&mut DataTable::default(), table, buf);
     }
     Paragraph::new(text).render(bottom, buf);
 }
@@ -210,8 +207,8 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
 /// Returns the candidates for the one sentence of a compact summary, best first.
 fn sentences(state: &State) -> Vec<LabelledNote> {
     let world = state.shown();
-    let digest = state.view.table.digest();
-    let slowest = host::slowest_text(world, digest).map(|text| LabelledNote::new("", text));
+    let digest = &state.view.table.digest;
+    let slowest = host::slowest_text(world, digest).map(LabelledNote::plain);
     let mut status = host::status(world, digest, state.now);
     // The header shows what is going on, and a notice the result of a job until it is dismissed.
     let is_unscanned = digest.total.count(RowStatus::NotScanned) > 0 && world.running().is_none();

@@ -13,9 +13,8 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::head::lines;
 use super::{crash_cost, notes};
-use crate::dashboard::kit::view::canvas::put;
+use crate::dashboard::kit::view::canvas::{self, put};
 use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, Rows, SortOrder, TableRow, Theme, gauge, names};
 use crate::dashboard::kit::{Direction, minor_label};
@@ -64,7 +63,6 @@ enum ListingColumn {
     Result,
 }
 
-/// A list of rows to draw.
 pub(super) struct Listing<'a> {
     pub(super) world: &'a World,
     pub(super) digest: &'a Digest,
@@ -77,7 +75,7 @@ pub(super) struct Listing<'a> {
 impl<'a> Listing<'a> {
     /// Draws the rows. The header is left out if it would take the place of a row in a summary.
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
-        let has_header = self.view.is_some() || area.height > lines(self.entries.len()).min(3);
+        let has_header = self.view.is_some() || area.height > canvas::cells(self.entries.len()).min(3);
         let fields = self.fields(area.width);
         let columns: Vec<Column> = fields.iter().map(|&field| self.column(field, has_header)).collect();
         let row = |index: usize| {
@@ -140,14 +138,9 @@ impl<'a> Listing<'a> {
             ListingColumn::Rate => (Column::number(title("      RATE")), 3, None),
             ListingColumn::TimeLeft => (Column::number(title("  LEFT")), 2, None),
             ListingColumn::Loss => (Column::number(title("LOSS")), 1, Some(LogColumn::Offsets)),
+            ListingColumn::Finding if is_moving => (Column::text(title("FINDING")), 8, Some(LogColumn::Finding)),
             ListingColumn::Finding => {
-                let order = if is_moving {
-                    8
-                } else if self.has_warning() {
-                    2
-                } else {
-                    5
-                };
+                let order = if self.has_warning() { 2 } else { 5 };
                 (Column::text(title("FINDING")), order, Some(LogColumn::Finding))
             }
             ListingColumn::Result => (Column::text(title("RESULT")), 0, None),
@@ -252,7 +245,7 @@ impl<'a> Listing<'a> {
     fn of_fold(&self, fold: RecoveryRow, field: ListingColumn) -> (String, Style) {
         let is_healthy = fold == RecoveryRow::Healthy;
         let tally = if is_healthy { &self.digest.healthy } else { &self.digest.unread_minor };
-        let glyph = self.view.map_or_default(LogTable::fold).glyph();
+        let glyph = self.view.map_or_default(|view| view.fold).glyph();
         let text = match field {
             ListingColumn::Name if is_healthy => {
                 format!("{glyph} {}", text::plural(tally.partitions, "partition", "partitions"))
@@ -301,13 +294,13 @@ impl<'a> Grid<'a> {
     }
 
     pub(super) fn height(&self, width: u16) -> u16 {
-        lines(self.rows.len()).div_ceil(self.columns(width)).saturating_add(u16::from(self.minor > 0))
+        canvas::cells(self.rows.len()).div_ceil(self.columns(width)).saturating_add(u16::from(self.minor > 0))
     }
 
     pub(super) fn render(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let columns = self.columns(area.width);
         let cell_width = self.cell_width(area.width);
-        let height = lines(self.rows.len()).div_ceil(columns).min(area.height);
+        let height = canvas::cells(self.rows.len()).div_ceil(columns).min(area.height);
         let capacity = usize::from(columns) * usize::from(height);
         let cells = (0..columns).flat_map(|x| (0..height).map(move |y| (x * cell_width, y)));
         for (index, ((x, y), row)) in cells.zip(&self.rows).enumerate() {
