@@ -283,7 +283,7 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
         // The mtime is three hours earlier than the time of the last line, 14:02:04.
         let last = 1_796_047_324_000;
         let file = std::fs::File::options().write(true).open(&path).unwrap();
-        let written = UNIX_EPOCH + std::time::Duration::from_millis(last - 3 * 3_600_000);
+        let written = std::time::UNIX_EPOCH + std::time::Duration::from_millis(last - 3 * 3_600_000);
         file.set_modified(written).unwrap();
         let read = |seconds: i64| {
             let began = 1_796_047_324_000 - 3 * 3_600_000 + seconds * 1000;
