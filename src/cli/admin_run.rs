@@ -410,7 +410,8 @@ impl FreedReport<'_> {
         if is_final && !self.json {
             let Self { context, live, watch, .. } = *self;
             let local = Host::find(context, HostAccess::FILES).ok();
-            let reasons = live.run(watch.why_segments_remain(context, &live.client, live.host.as_ref(), local.as_ref()))?;
+            let reasons =
+                live.run(watch.why_segments_remain(context, &live.client, live.host.as_ref(), local.as_ref()))?;
             writeln!(out, "\n{}", output::heading("Remaining segments"))?;
             for reason in reasons {
                 output::paragraph(out, 2, reason)?;

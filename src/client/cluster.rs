@@ -273,7 +273,8 @@ impl Client {
             all.swap(0, at);
         }
         drop(known);
-        let has_failed = |key: &ConnectionKey| self.node(key.clone()).try_lock().is_ok_and(|node| node.failure.is_some());
+        let has_failed =
+            |key: &ConnectionKey| self.node(key.clone()).try_lock().is_ok_and(|node| node.failure.is_some());
         let failed = all.iter().filter(|(key, _)| has_failed(key));
         let failed: Vec<_> = failed.map(|(_, address)| address.clone()).collect();
         let preferred = preferred.map(ConnectionKey::Broker);

@@ -99,7 +99,8 @@ pub fn write_large(
     for topic in TOPICS {
         let source = read_topic(&tree, topic)?;
         let len = usize::try_from(segment).unwrap_or(usize::MAX);
-        let mut template = Template::new(&source.records, len).ok_or(DemoError::Missing("batch that can be repeated"))?;
+        let mut template =
+            Template::new(&source.records, len).ok_or(DemoError::Missing("batch that can be repeated"))?;
         for partition in (FIRST_PARTITION..).take(usize::try_from(PARTITIONS).unwrap_or(0)) {
             let at = usize::try_from(number).unwrap_or(0) % tree.log_dirs.len().max(1);
             let Some(dir) = tree.log_dirs.get(at) else {
@@ -236,7 +237,8 @@ fn write_segment(
     let size = u64::from(LIMITS.segment_index_bytes.unsigned_abs());
     write_sparse(&index, &offset_index::encode(&offsets), size)?;
     let newest = offsets.last().map_or(0, |entry| entry.relative_offset);
-    let kept: Vec<_> = time_index::decode(&template.time_index).filter(|entry| entry.relative_offset <= newest).collect();
+    let kept: Vec<_> =
+        time_index::decode(&template.time_index).filter(|entry| entry.relative_offset <= newest).collect();
     write_sparse(&times, &time_index::encode(&kept), size / 12 * 12)
 }
 

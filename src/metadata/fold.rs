@@ -45,10 +45,7 @@ pub enum FoldFinding {
         error: Option<FormatError>,
     },
     /// A record is of a type or a version that krescue does not know.
-    UnknownRecord {
-        offset: Offset,
-        kind: RecordType,
-    },
+    UnknownRecord { offset: Offset, kind: RecordType },
     /// Records are missing before this batch, so the image may lack their changes.
     Gap {
         /// The first missing offset.

@@ -252,9 +252,11 @@ impl<'a> Lookup<'a> {
         if let Some(reported) = self.levels.told.and_then(|reported| reported.get(key.topic)) {
             return Found::of_topic_key(key, &reported.value, reported.source);
         }
-        self.topic_override(key)
-            .or_else(|| broker_values(key, *self.levels).next())
-            .unwrap_or(Found::of_topic_key(key, key.default, ConfigSource::Default))
+        self.topic_override(key).or_else(|| broker_values(key, *self.levels).next()).unwrap_or(Found::of_topic_key(
+            key,
+            key.default,
+            ConfigSource::Default,
+        ))
     }
 
     fn topic_override(&self, key: ConfigKey) -> Option<Found<'a>> {

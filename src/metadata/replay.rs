@@ -43,7 +43,10 @@ pub(crate) struct NewLimit {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ReplayEvent {
     /// The record sets a feature level.
-    Feature { name: String, level: i16 },
+    Feature {
+        name: String,
+        level: i16,
+    },
     /// The record is the first of its type and version.
     FirstOfType(RecordType),
     /// The record creates a topic whose name is in use. A fault follows.

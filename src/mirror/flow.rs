@@ -121,7 +121,9 @@ pub enum TopicVerdict {
     /// No item of `topics` matches.
     NotIncluded,
     /// An item of `topics.exclude` matches.
-    Excluded { item: Option<String> },
+    Excluded {
+        item: Option<String>,
+    },
     /// A pattern, a filter class or a policy cannot be evaluated.
     Unknown,
 }

@@ -353,7 +353,9 @@ fn target_only_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
         own.join(", ")
     }];
     if flow.policy.keeps_names() && !own.is_empty() && !facts.clusters.contains_key(source) {
-        notes.push(format!("remote topics keep their names, so some of these may be copies: pass the log dirs of {source}"));
+        notes.push(format!(
+            "remote topics keep their names, so some of these may be copies: pass the log dirs of {source}"
+        ));
     }
     let why = "topics created on the target reach the source only through the reverse flow";
     PromoteStep::new("check topics that only the target has", why, notes)
@@ -487,7 +489,8 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
          both names",
         flow.policy.separator
     ));
-    notes.push(format!("progress on remote topics is not synced back: on {source}, groups resume at their old offsets"));
+    notes
+        .push(format!("progress on remote topics is not synced back: on {source}, groups resume at their old offsets"));
     let lags = status.partitions.iter();
     let copied: BTreeMap<_, _> = lags.filter_map(|lag| Some(((&lag.topic, lag.partition), lag.copied?))).collect();
     let mut again: BTreeMap<&str, Option<i64>> = BTreeMap::new();

@@ -405,7 +405,8 @@ struct PackedStore {
 impl Serialize for SyncStore {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let runs = self.slots.chunk_by(|a, b| a.record == b.record);
-        let slots = runs.filter_map(|run| run.first().map(|slot| (slot.pair.upstream.0, slot.pair.downstream.0, run.len())));
+        let slots =
+            runs.filter_map(|run| run.first().map(|slot| (slot.pair.upstream.0, slot.pair.downstream.0, run.len())));
         PackedStore { thinning: self.thinning, slots: slots.collect() }.serialize(serializer)
     }
 }

@@ -397,8 +397,10 @@ async fn read_commit_times(client: &Client, described: &ClusterMetadata, facts: 
             tracing::debug!(target: "mirror", %partition, "Skipped the commit times because the partition is too long.");
             continue;
         }
-        let read = read_content(client, InternalTopic::Groups, Thinning::default(), leader, &partition, start..end).await;
-        if let (None, Folded::Groups(stored), Some(groups)) = (read.error, read.content.folded, &mut facts.live_groups) {
+        let read =
+            read_content(client, InternalTopic::Groups, Thinning::default(), leader, &partition, start..end).await;
+        if let (None, Folded::Groups(stored), Some(groups)) = (read.error, read.content.folded, &mut facts.live_groups)
+        {
             take_times(groups, &stored);
         }
     }

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use jiff::tz::TimeZone;
 
-use crate::format::quantity::short_list;
 use super::text::{self, plural};
+use crate::format::quantity::short_list;
 use crate::metadata::NodeMetadata;
 use crate::metadata::secrets::shown_config;
 use crate::plan::metadata::{LocalNode, RecommendedRepair};

@@ -64,7 +64,10 @@ impl MirrorState {
     pub fn new(facts: &MirrorFacts, flows: &[Flow], given: Option<KafkaVersion>) -> Self {
         let found = lint_with_version(facts, flows, given.is_some());
         let sources = facts.clusters.iter().flat_map(|(alias, cluster)| {
-            cluster.sources.iter().map(move |source| format!("{alias}: {} on {}", source.places.join(", "), source.host))
+            cluster
+                .sources
+                .iter()
+                .map(move |source| format!("{alias}: {} on {}", source.places.join(", "), source.host))
         });
         let unreached: Vec<_> = facts.unreached.keys().map(|alias| format!("{alias}: no broker answers")).collect();
         let read = facts.clusters.values().flat_map(|cluster| &cluster.sources);
@@ -305,7 +308,8 @@ pub(crate) fn read_problems(facts: &MirrorFacts) -> Vec<MirrorFinding> {
     let mut findings = vec![];
     for (alias, cause) in &facts.unreached {
         let text = format!("the cluster could not be read, so the result leaves it out: {cause}");
-        let next = format!("if the cluster is down, read its log dirs instead: --cluster {}=DIR[,DIR]", shell::quote(alias));
+        let next =
+            format!("if the cluster is down, read its log dirs instead: --cluster {}=DIR[,DIR]", shell::quote(alias));
         findings.push(MirrorFinding::warning("cluster_unreachable", text).at(alias).with_next(next));
     }
     for (alias, cluster) in &facts.clusters {
@@ -359,7 +363,9 @@ impl FailoverRequest {
     pub(crate) fn label(&self) -> String {
         let target = &self.flow.target;
         match &self.act {
-            FailoverAction::Set(groups) if groups.is_empty() => format!("Set the offsets of all idle groups on {target}"),
+            FailoverAction::Set(groups) if groups.is_empty() => {
+                format!("Set the offsets of all idle groups on {target}")
+            }
             FailoverAction::Set(groups) => format!("Set the offsets of {} on {target}", groups.join(", ")),
             FailoverAction::Restore => format!("Restore the previous offsets on {target}"),
         }
@@ -458,7 +464,8 @@ pub(crate) fn failover_headline(flow: &Flow, status: &FlowStatus) -> String {
 pub(crate) fn purged_text(flow: &Flow, status: &FlowStatus) -> Option<String> {
     let total = total_purged(status);
     let offsets = plural(total, "offset", "offsets");
-    (total > 0).then(|| format!("Retention on {} already deleted {offsets} that had not been copied.", flow.name.source))
+    (total > 0)
+        .then(|| format!("Retention on {} already deleted {offsets} that had not been copied.", flow.name.source))
 }
 
 /// Returns a sentence with the number of groups that have a resume offset in each of their partitions.
@@ -556,7 +563,10 @@ pub(crate) fn partition_text(lag: &PartitionLag, now: Timestamp) -> String {
     let remote = lag.remote_topic.as_ref().map(|topic| format!("The copy is {topic}-{}.", lag.partition));
     let progress = match (lag.behind, lag.behind_at_most) {
         (Some(0), Some(max @ 1..)) => {
-            format!("The log ends show that everything is copied. The offset syncs do not confirm the last {}.", records(max))
+            format!(
+                "The log ends show that everything is copied. The offset syncs do not confirm the last {}.",
+                records(max)
+            )
         }
         (Some(0), _) => "Everything on the source is copied.".to_owned(),
         (Some(behind), _) => {

@@ -175,7 +175,8 @@ impl ReplicaReport {
 
     /// Returns why a replica lags, what it will truncate, and the state of its partition.
     pub(crate) fn notes(&self, row: &ReplicaRow) -> Vec<ReplicaNote> {
-        let causes = row.causes.iter().map(|row_cause| (cause(row_cause), Some(replica_remedy(row, row_cause, self.node_id))));
+        let causes =
+            row.causes.iter().map(|row_cause| (cause(row_cause), Some(replica_remedy(row, row_cause, self.node_id))));
         let unexplained = missing_fact(row).map(|text| (text.to_owned(), None));
         let truncation = self.forecast(row).and_then(truncation_note);
         let truncation = truncation.map(|text| (format!("at startup Kafka {text}"), Some(COPY_FIRST)));

@@ -138,7 +138,8 @@ fn subdirs(dir: &Path) -> Vec<PathBuf> {
 fn is_partition_dir(dir: &Path) -> bool {
     let number = dir.file_name().and_then(|name| name.to_str()?.rsplit_once('-')?.1.parse::<u32>().ok());
     let is_segment = |name: &[u8]| name.len() == 24 && name.ends_with(b".log");
-    let has_segment = |entries: fs::ReadDir| entries.flatten().any(|file| is_segment(file.file_name().as_encoded_bytes()));
+    let has_segment =
+        |entries: fs::ReadDir| entries.flatten().any(|file| is_segment(file.file_name().as_encoded_bytes()));
     number.is_some() && !dir.join(META_PROPERTIES).exists() && fs::read_dir(dir).is_ok_and(has_segment)
 }
 

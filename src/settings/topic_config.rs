@@ -138,7 +138,8 @@ impl TopicConfigFile {
 
     /// Returns the overrides by topic, without line numbers.
     pub(crate) fn overrides(&self) -> BTreeMap<String, Overrides> {
-        let of_entry = |entry: &TopicEntry| entry.values.iter().map(|(key, set)| (key.clone(), set.value.clone())).collect();
+        let of_entry =
+            |entry: &TopicEntry| entry.values.iter().map(|(key, set)| (key.clone(), set.value.clone())).collect();
         self.topics.iter().map(|(topic, entry)| (topic.clone(), of_entry(entry))).collect()
     }
 

@@ -55,7 +55,8 @@ impl StartupCheck {
 
 /// Counts the losses of a startup. An offline log dir or a dead cleaner is none, and has its own rule.
 pub(crate) fn count_losses(problems: &[LoggedProblem]) -> u64 {
-    let has_own_rule = |event: &StartupEvent| matches!(event, StartupEvent::DirOffline { .. } | StartupEvent::CleanerDead);
+    let has_own_rule =
+        |event: &StartupEvent| matches!(event, StartupEvent::DirOffline { .. } | StartupEvent::CleanerDead);
     problems.iter().filter(|problem| problem.is_loss() && !has_own_rule(&problem.event)).count() as u64
 }
 

@@ -118,8 +118,9 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
             if limits.at_once.is_none_or(|count| balance.at_once() == usize::from(count))
                 && limits.throttle.is_none_or(|rate| balance.throttle == Some(rate)))
     };
-    let is_requested =
-        |plan: &AdminPlan| request.is_met_by(plan) && plan.single_change().is_some_and(|change| has_limits(&change.act));
+    let is_requested = |plan: &AdminPlan| {
+        request.is_met_by(plan) && plan.single_change().is_some_and(|change| has_limits(&change.act))
+    };
     if let Some(exit) = run.apply_stored(AdminFolder::Changes, is_requested)? {
         return Ok(exit);
     }

@@ -170,7 +170,11 @@ impl State {
         }
         let check = logs.startup_check()?;
         if let Some(startup) = world.is_starting() {
-            return if logs.loop_watch.is_after_own_stop(startup.seen) { check.hazard_at(&startup.report) } else { None };
+            return if logs.loop_watch.is_after_own_stop(startup.seen) {
+                check.hazard_at(&startup.report)
+            } else {
+                None
+            };
         }
         let LifecyclePhase::Launching(at) = logs.check.lifecycle?.phase else { return None };
         let has_begun = world.startup.as_ref().is_some_and(|startup| startup.seen >= at);

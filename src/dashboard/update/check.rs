@@ -156,9 +156,7 @@ pub(super) fn on_report(
     advice: Option<Arc<BrokerAdvice>>,
     effects: &mut Effects,
 ) {
-    if report.stage == Stage::Rules
-        && !state.world.may_be_running()
-    {
+    if report.stage == Stage::Rules && !state.world.may_be_running() {
         let problems = report.problems.iter().filter(|problem| StartupImpact::of(problem) != StartupImpact::Note);
         on_rules(state, problems.cloned().collect(), effects);
     }

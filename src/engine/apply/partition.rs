@@ -68,7 +68,8 @@ pub(in crate::engine) struct ApplyShared<'a> {
 impl ApplyShared<'_> {
     /// Reports the new state of a partition in the log dir with this index.
     pub(super) fn emit_state(&self, dir_index: usize, log: &PartitionPlan, state: LogState) {
-        let (Some(dir), Some(counters)) = (self.stored.plan.log_dirs.get(dir_index), self.context.dir(dir_index)) else {
+        let (Some(dir), Some(counters)) = (self.stored.plan.log_dirs.get(dir_index), self.context.dir(dir_index))
+        else {
             return;
         };
         if matches!(state, LogState::Done | LogState::Left) {

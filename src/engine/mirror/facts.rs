@@ -280,8 +280,12 @@ impl LogDirReader<'_> {
 
 fn metadata(image: &MetadataImage) -> MirrorClusterMetadata {
     let topics = image.topics().map(|(name, topic)| {
-        let replicas =
-            topic.partitions.numbered().iter().map(|(partition, state)| (*partition, state.replicas.to_vec())).collect();
+        let replicas = topic
+            .partitions
+            .numbered()
+            .iter()
+            .map(|(partition, state)| (*partition, state.replicas.to_vec()))
+            .collect();
         let directories = if InternalTopic::of(name).is_some() {
             topic.partitions.numbered().iter().map(|(partition, state)| (*partition, directories(state))).collect()
         } else {

@@ -31,8 +31,8 @@ use crate::log::{Finding, FindingCode, FullReadReason, OffsetGap, Severity};
 use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
 use crate::plan::loss::has_lost_tail;
 use crate::plan::preflight::{MISSING_ID_IS_STRAY, is_index_lost};
-use crate::plan::{EntryKind, OnLoss, PartitionPlan, Verdict, verify_segments};
 use crate::plan::recovery::WRITE_TOPIC_ID;
+use crate::plan::{EntryKind, OnLoss, PartitionPlan, Verdict, verify_segments};
 use crate::terms::{FileError, Offset, Order};
 
 const MOVE_FILE_OUT: &str = "Move the file out of the partition directory.";

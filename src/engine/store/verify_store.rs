@@ -70,7 +70,10 @@ impl VerifyStore {
     pub fn add(&mut self, log: &VerifiedLog) -> Result<(), EngineError> {
         // The leading newline terminates a partial line of a killed run.
         let line = serde_json::to_string(log).unwrap_or_default();
-        Ok(self.file.write_all(format!("\n{line}\n").as_bytes()).map_err(DiskError::of(DiskAction::Write, &self.path))?)
+        Ok(self
+            .file
+            .write_all(format!("\n{line}\n").as_bytes())
+            .map_err(DiskError::of(DiskAction::Write, &self.path))?)
     }
 }
 

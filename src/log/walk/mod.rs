@@ -359,7 +359,9 @@ impl<'a> BatchWalk<'a> {
         }
         match placement {
             OffsetPlacement::Moved(right) => return Some((Defect::Moved(right), end, None)),
-            OffsetPlacement::Ambiguous { until, .. } => return Some((Defect::Unplaced, until, placement.doubt(stored))),
+            OffsetPlacement::Ambiguous { until, .. } => {
+                return Some((Defect::Unplaced, until, placement.doubt(stored)));
+            }
             OffsetPlacement::Confirmed | OffsetPlacement::Unopposed => {}
         }
         let epoch = match right_epoch(source, self.segment, self.floor(), header, end)? {

@@ -67,7 +67,8 @@ fn patterns(rules: &mut Rules<'_>, flow: &Flow) {
     ] {
         let at = place(rules, flow, key);
         if let Err(error) = pattern {
-            let text = format!("{key}: {error}. Either the connector fails, or krescue cannot determine what it matches.");
+            let text =
+                format!("{key}: {error}. Either the connector fails, or krescue cannot determine what it matches.");
             rules.add_for_flow("E-RE-SYNTAX", flow, at.clone(), text, "Fix the pattern, using Java regex syntax.");
         }
         let raw = flow.value(key).unwrap_or_default();

@@ -97,7 +97,8 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
         let up = after.upstream.0 - before.upstream.0;
         match event.kind {
             SyncEventKind::DownstreamReset => {
-                let text = format!("The target was truncated or recreated, so checkpoints past its end are wrong: {pairs}.");
+                let text =
+                    format!("The target was truncated or recreated, so checkpoints past its end are wrong: {pairs}.");
                 let next = "Compare both partitions. Records that the target lost are not copied again.";
                 rules.add_for_flow("W-DOWN-RESET", flow, Some(lag.name()), text, next);
                 rebuilt(rules, flow, lag, &pairs, after);
@@ -202,7 +203,8 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
             let next = format!("To recreate it as a compacted topic, {}.", Deployment::of(flow).restart());
             rules.add_for_flow("W-CP-GONE", flow, Some(topic), text, next);
         } else if cluster.topic_config(&topic, "cleanup.policy") != Some("compact") {
-            let text = format!("Topic {topic} on {alias} is not compacted, so its records expire. A broker auto-created it.");
+            let text =
+                format!("Topic {topic} on {alias} is not compacted, so its records expire. A broker auto-created it.");
             let next = format!(
                 "Run kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type topics {} \
                  --add-config cleanup.policy=compact",

@@ -90,7 +90,8 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow, groups: BTreeMap<&str, &GroupFac
         } else {
             let count = groups.len();
             let groups = short_list(&groups, MAX_LISTED);
-            let text = format!("{count} groups read only topics that are not copied ({groups}), so they get no checkpoint.");
+            let text =
+                format!("{count} groups read only topics that are not copied ({groups}), so they get no checkpoint.");
             rules.add_for_flow("W-GRP-TOPIC", flow, Some(topics), text, next);
         }
     }

@@ -179,7 +179,8 @@ fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], prope
     let cluster = aliases.iter().find_map(|alias| Some((alias, name.strip_prefix(alias.as_str())?.strip_prefix('.')?)));
     if let Some((alias, key)) = cluster {
         if FLOW_KEYS.contains(&key) && !ALSO_OF_CLUSTER.contains(&key) {
-            let text = format!("{key} has no effect on a cluster. Only client and Connect worker settings apply there.");
+            let text =
+                format!("{key} has no effect on a cluster. Only client and Connect worker settings apply there.");
             rules.add("W-SCOPE", place(), text, format!("Set it on a flow: {alias}->OTHER.{key}"));
         }
         return;

@@ -64,7 +64,8 @@ struct OwnProducers<'a> {
 impl<'a> OwnProducers<'a> {
     fn of(rules: &Rules<'a>, flow: &Flow, target: &'a MirrorClusterFacts) -> Self {
         let file = rules.facts.properties.as_ref();
-        let is_true = |key: &str| file.and_then(|file| file.value(key)).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        let is_true =
+            |key: &str| file.and_then(|file| file.value(key)).is_some_and(|value| value.eq_ignore_ascii_case("true"));
         let idempotent = [
             format!("{}.producer.enable.idempotence", flow.name.target),
             format!("{}.producer.override.enable.idempotence", flow.name),

@@ -116,7 +116,8 @@ fn exactly_once(rules: &mut Rules<'_>, flow: &Flow) {
     };
     if flow.has_exactly_once(file) && !file.has_internal_rest() {
         let key = format!("{}.exactly.once.source.support", flow.name.target);
-        let text = format!("{key} is on without internal REST. One node works, but a second node never starts its tasks.");
+        let text =
+            format!("{key} is on without internal REST. One node works, but a second node never starts its tasks.");
         let next = "Set dedicated.mode.enable.internal.rest = true and configure listeners, or run only one node.";
         rules.add_for_flow("W-EOS", flow, None, text, next);
     }

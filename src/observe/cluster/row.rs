@@ -152,7 +152,9 @@ pub enum LagCause {
         seconds: u64,
     },
     /// The broker answers with a Kafka error code.
-    Refused { error: crate::client::KafkaError },
+    Refused {
+        error: crate::client::KafkaError,
+    },
 }
 
 impl ReplicaRow {

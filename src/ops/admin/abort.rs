@@ -113,6 +113,7 @@ pub(super) async fn send(client: &Client, abort: &TransactionAbort) -> Result<Ap
         let left = format!("broker {leader} accepted the marker, but the transaction is still open");
         return Ok(ApplyResult::new(Vec::new(), vec![left]));
     }
-    let done = format!("the transaction has ended, so consumers of {partition} read past offset {}", abort.start_offset);
+    let done =
+        format!("the transaction has ended, so consumers of {partition} read past offset {}", abort.start_offset);
     Ok(ApplyResult::complete(vec![done]))
 }

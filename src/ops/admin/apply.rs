@@ -173,7 +173,9 @@ impl Apply<'_> {
                 let admin = ClusterAdmin::new(self.gate.context, client);
                 elect::apply(admin, &self.store, cluster_id, elections, orders, &mut loss).await
             }
-            AdminTaskAction::ResetGroups { changes } => Ok(reset::apply(client, &self.store, cluster_id, changes).await),
+            AdminTaskAction::ResetGroups { changes } => {
+                Ok(reset::apply(client, &self.store, cluster_id, changes).await)
+            }
             AdminTaskAction::Keep { plans, settings } => keep::apply(&self.store, plans, settings),
             AdminTaskAction::CancelReassignments { reassignments } => {
                 reassignments::cancel(client, reassignments).await

@@ -363,8 +363,7 @@ mod tests {
                 .map(|(a, b)| (a.to_owned(), b.to_owned()))
                 .collect()
         };
-        let entry =
-            |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, weaker: None };
+        let entry = |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, weaker: None };
         let values: BTreeMap<_, _> = pairs(has).into_iter().map(|(key, value)| (key, entry(value))).collect();
         let changes: Vec<_> =
             pairs(set).into_iter().map(|(key, value)| key_change(&values, &key, Some(value))).collect();

@@ -79,7 +79,8 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     }
     let problems = &mut facts.by_rules;
     problems.splice(0..0, half_splits(context, host).unwrap_or_default());
-    let is_lost_log = |finding: &Finding| finding.code == FindingCode::MetadataLog && finding.severity >= Severity::Loss;
+    let is_lost_log =
+        |finding: &Finding| finding.code == FindingCode::MetadataLog && finding.severity >= Severity::Loss;
     if !problems.iter().any(|problem| is_lost_log(&problem.finding)) {
         problems.extend(forgotten_topics(context, host, startup));
     }

@@ -29,9 +29,9 @@ use crate::ops::Context;
 use crate::ops::diagnosis::outage;
 use crate::ops::service::stop_line;
 use crate::ops::startup::probe::process_age_ms;
-use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::plan::loss::{LossCause, LossEntry, OtherCopies};
 use crate::plan::preflight::{CheckSources, LogDirFacts, METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect};
+use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::present::broker_verdict::cause_statements;
 use crate::present::text::{finding_sentence, sentence};
 use crate::terms::{Offset, limits};
@@ -212,7 +212,8 @@ impl Bans {
             };
             let cut =
                 CutAhead { partition: ban.name.clone(), first_offset: lost.first_offset, finding: finding.clone() };
-            let is_cut = |log: &PartitionPlan| log.findings.iter().any(|finding| cut.removes(Some(&log.dir_name), finding));
+            let is_cut =
+                |log: &PartitionPlan| log.findings.iter().any(|finding| cut.removes(Some(&log.dir_name), finding));
             if listing.partitions().any(is_cut) {
                 let entries = &mut facts.loss.entries;
                 entries.retain(|entry| entry.partition != ban.name || entry.first_offset < lost.first_offset);

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::connection::runtime;
 use super::{HostBroker, LiveClient, live_client};
-use crate::client::{Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient, topic_names};
+use crate::client::{
+    Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient, topic_names,
+};
 use crate::host::topics::topics_on_disk;
 use crate::host::{Host, HostBrokerState};
 use crate::metadata::{ConfigKey, ConfigSource, ReportedConfig};

@@ -14,7 +14,8 @@ use super::sources::{MirrorInspection, read_for_dashboard};
 use super::{ClusterLocation, MirrorSources};
 use crate::disk::files;
 use crate::mirror::{
-    FailoverPosition, Flow, FlowName, FlowStatus, MirrorClusterFacts, PositionNote, checklist, failover_positions, flow_status,
+    FailoverPosition, Flow, FlowName, FlowStatus, MirrorClusterFacts, PositionNote, checklist, failover_positions,
+    flow_status,
 };
 use crate::ops::admin::commands::command_config_option;
 use crate::ops::{Context, ErrorCode, OpError};

@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::sources::MirrorInspection;
-use crate::mirror::{FailoverPosition, Flow, FlowName, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass, PositionNote, lint};
+use crate::mirror::{
+    FailoverPosition, Flow, FlowName, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass, PositionNote, lint,
+};
 use crate::present::mirror::MirrorFinding;
 use crate::present::text::plural;
 use crate::terms::{CommandLine, shell};
@@ -84,8 +86,9 @@ pub(crate) fn unknown_groups_finding(known: &MirrorInspection, flow: &Flow) -> O
     if known.facts.groups_of(source).is_some() || checkpoints.is_some() {
         return None;
     }
-    let text =
-        format!("the groups of this flow are unknown: neither the groups of {source} nor {topic} on {target} could be read");
+    let text = format!(
+        "the groups of this flow are unknown: neither the groups of {source} nor {topic} on {target} could be read"
+    );
     Some(MirrorFinding::warning("groups_unknown", text).in_flow(flow).with_next(add_source_text(flow)))
 }
 

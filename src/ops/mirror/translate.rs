@@ -78,7 +78,8 @@ fn cannot_translate(flow: &Flow, error: &CannotTranslate, was_requested: bool) -
             CommandLine::mirror_failover()
         ));
     }
-    let mut finding = MirrorFinding::warning("fact_missing", error.to_string()).in_flow(flow).with_next(add_source_text(flow));
+    let mut finding =
+        MirrorFinding::warning("fact_missing", error.to_string()).in_flow(flow).with_next(add_source_text(flow));
     // It is normal to pass only one cluster of a pair, which leaves the reverse flow without a source.
     if !was_requested {
         finding.severity = FindingLevel::Routine;

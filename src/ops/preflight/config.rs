@@ -251,7 +251,8 @@ fn kraft_files_in_zookeeper_mode(host: &Host, facts: &StartupFacts) -> Vec<Probl
                 The broker will not start.";
     let next = "If the broker was migrated to KRaft, start it with its KRaft configuration. \
                 Otherwise set version=0 in this file and rename node.id to broker.id.";
-    let problem = Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, text).file(META_PROPERTIES).next(next);
+    let problem =
+        Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, text).file(META_PROPERTIES).next(next);
     dirs.map(|dir| problem.clone().kind(ProblemKind::Other("meta_properties")).dir(&dir.path)).collect()
 }
 

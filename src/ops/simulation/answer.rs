@@ -493,7 +493,11 @@ fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasRequest) -> Al
             let entity =
                 parts.map(|part| (part.entity_type.to_string(), part.entity_name.as_deref().map(str::to_owned)));
             let value = (!op.remove).then_some(op.value);
-            cluster.commit(encode::quota(&ClientQuotaRecord { entity: entity.collect(), key: op.key.to_string(), value }));
+            cluster.commit(encode::quota(&ClientQuotaRecord {
+                entity: entity.collect(),
+                key: op.key.to_string(),
+                value,
+            }));
         }
     }
     AlterClientQuotasResponse::default()

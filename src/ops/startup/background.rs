@@ -16,7 +16,9 @@ use super::setup::{
 use crate::host::Host;
 use crate::host::ports::{client_ports, serving_ports};
 use crate::observe::server_log::{LogSource, StartupEnd, StartupPhase};
-use crate::observe::{CatchUp, LogOrigin, ProcessIdentity, SETTLE, StartupReport, StartupWatch, is_broker, is_listening};
+use crate::observe::{
+    CatchUp, LogOrigin, ProcessIdentity, SETTLE, StartupReport, StartupWatch, is_broker, is_listening,
+};
 use crate::ops::Context;
 use crate::ops::clock::now;
 use crate::terms::Timestamp;

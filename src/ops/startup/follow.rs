@@ -33,8 +33,8 @@ use crate::observe::server_log::{
     ErrorCauseKind, LineTime, LogSource, LoggedProblem, LoggedStartup, StartupEnd, StartupPhase, announces_exit,
 };
 use crate::observe::{
-    CatchUp, KernelKill, LogOrigin, MetricsAgent, ProcessIdentity, SETTLE, StartupHistory, StartupReport,
-    StartupWatch, log_file_of,
+    CatchUp, KernelKill, LogOrigin, MetricsAgent, ProcessIdentity, SETTLE, StartupHistory, StartupReport, StartupWatch,
+    log_file_of,
 };
 use crate::ops::check::{StartupChecker, check_rules};
 use crate::ops::diagnosis::{diagnose, diagnose_log};

@@ -175,7 +175,8 @@ impl AdminPlan {
             AdminPlanKind::Deletions { .. } => kafka_delete_command(options, &self.cuts()),
             AdminPlanKind::Single(_) | AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } => {
                 let parts = self.parts().iter().map(|part| part.kafka_command(options));
-                let levels = self.quota_levels().iter().map(|quota| quota.level.kafka_command(options, quota.bytes_per_s));
+                let levels =
+                    self.quota_levels().iter().map(|quota| quota.level.kafka_command(options, quota.bytes_per_s));
                 parts.chain(levels).collect::<Vec<_>>().join(" && ")
             }
         }

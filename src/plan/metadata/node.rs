@@ -384,7 +384,8 @@ impl LocalNode {
                 .because("the node's role is unknown, and the repair depends on it")
                 .hint("Name the node's server.properties with --config."));
         };
-        let Some((cluster_id, node_id)) = home.meta_properties().and_then(|meta| meta.cluster_id.zip(meta.node_id)) else {
+        let Some((cluster_id, node_id)) = home.meta_properties().and_then(|meta| meta.cluster_id.zip(meta.node_id))
+        else {
             return Err(RefusalKind::Incomplete
                 .because(format!("{} has no meta.properties with a cluster id and a node id", home.path.display()))
                 .hint("Check that the volume is mounted. If the disk was replaced, format it with kafka-storage.sh and the cluster's old id."));

@@ -351,9 +351,8 @@ impl MetadataDraft {
             after_sync: false,
             reason: reason.clone(),
         };
-        let write = |file: &str, bytes| {
-            step(file, StepAction::Write { content: StepContent::new(bytes), replaces: len(file) })
-        };
+        let write =
+            |file: &str, bytes| step(file, StepAction::Write { content: StepContent::new(bytes), replaces: len(file) });
         let mut steps = Vec::new();
         if len(LEADER_EPOCH_CHECKPOINT).is_none_or(|len| len > 0 && self.removes(LEADER_EPOCH_CHECKPOINT)) {
             steps.push(write(LEADER_EPOCH_CHECKPOINT, Vec::new()));

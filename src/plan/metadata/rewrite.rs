@@ -458,7 +458,8 @@ pub(crate) fn plan_single_voter<'a>(
     let records = inputs.records(node)?;
     let lost_nodes = check_majority_lost(node, inputs, records)?;
     let known = KnownPartitions::of_records(records);
-    let is_complete = records.losses.is_empty() && !inputs.replicas().any(|replica| !replica.is_stray && known.lacks(replica));
+    let is_complete =
+        records.losses.is_empty() && !inputs.replicas().any(|replica| !replica.is_stray && known.lacks(replica));
     let rebuild = Rebuild {
         node,
         inputs,

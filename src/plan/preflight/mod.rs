@@ -48,6 +48,8 @@ pub(crate) use rules::{check_startup, metadata_log_problems, startup_obstacles};
 pub(crate) use sources::{CheckSource, CheckSources, SourceState, not_checked, out_of_reach_text};
 pub(crate) use space::{SpaceNeed, freed_threshold, is_exhausted, log_need, missing_inodes, most_needed};
 pub(crate) use startup_time::{ASSUMED_RATES, DirReads, StartupRates, dir_reads, estimate_startup_time};
-pub(crate) use stop::{Grace, StopFacts, crash_cost, min_isr_of, stop_problem, stop_risks, unknown_isr, without_metadata};
-pub(crate) use stop_verdict::{ StopObjection, StopReport, StopVerdict, judge_stop};
+pub(crate) use stop::{
+    Grace, StopFacts, crash_cost, min_isr_of, stop_problem, stop_risks, unknown_isr, without_metadata,
+};
+pub(crate) use stop_verdict::{StopObjection, StopReport, StopVerdict, judge_stop};
 pub(crate) use stray::{MISSING_ID_IS_STRAY, PartitionHistory};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::checkpoints::CHECKPOINTS;
 use super::access::owner_of;
+use super::checkpoints::CHECKPOINTS;
 use super::facts::{EntryFacts, LockFacts, LogDirFacts, PartitionFacts, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{DirName, FileKind, META_PROPERTIES, PartitionFile};

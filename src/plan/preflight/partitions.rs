@@ -1,9 +1,9 @@
 //! The preflight rules for the files in partition directories. From names, sizes and small files they predict how
 //! Kafka's startup reacts to a bad `partition.metadata`, to missing segments or indexes, and to stale files.
 
-use super::sources::not_checked;
 use super::facts::{PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};
+use super::sources::not_checked;
 use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, segment_file_name};
 use crate::format::partition_metadata::{PartitionMetadataError, PartitionMetadataFile};
 use crate::format::quantity::{counted, size_text};
@@ -97,9 +97,8 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                      will exit at startup.",
                     segment.bytes
                 );
-                Problem::new(FindingCode::SegmentTooLarge, StartupEffect::Exits, text).next(
-                    "Kafka did not write this file. Find out what did, and restore the segment from a backup.",
-                )
+                Problem::new(FindingCode::SegmentTooLarge, StartupEffect::Exits, text)
+                    .next("Kafka did not write this file. Find out what did, and restore the segment from a backup.")
             } else if emptied.binary_search_by_key(&segment.base_offset, |emptied| emptied.0).is_ok() {
                 let text = format!(
                     "{file} has lost its records: it is empty, but later \

@@ -9,8 +9,8 @@ use super::identity::{self, ClusterIdTrace, KnownIds};
 use super::metadata_log::{MetadataLogFacts, check_metadata_log};
 use super::problem::Problem;
 use super::{
-    ConfigFacts, HostFacts, LogDirFacts, StartupFacts, StartupUser, access, checkpoints, failed_disk, names, partitions,
-    resources, space, volumes,
+    ConfigFacts, HostFacts, LogDirFacts, StartupFacts, StartupUser, access, checkpoints, failed_disk, names,
+    partitions, resources, space, volumes,
 };
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};

@@ -110,7 +110,10 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
             DirListing::Unreadable(cause) => (
                 off,
                 format!("{cause}. {}.", effect_text(off)),
-                format!("Check dmesg for disk errors. To start without this dir, remove it from log.dirs{}.", line(facts)),
+                format!(
+                    "Check dmesg for disk errors. To start without this dir, remove it from log.dirs{}.",
+                    line(facts)
+                ),
             ),
         };
         let problem = Problem::new(FindingCode::LogDir, at_startup, text).caused_by(dir.state.error());
@@ -167,7 +170,8 @@ pub(super) fn advice(facts: &StartupFacts) -> Vec<Problem> {
         let has = |option: &str| volume.options.split(',').any(|of| of == option);
         let mount = volume.mount_point.display();
         let mut report = |state: &str, next: &str| {
-            let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::FailsLater, format!("{mount} is {state}."));
+            let problem =
+                Problem::new(FindingCode::HostAdvice, StartupEffect::FailsLater, format!("{mount} is {state}."));
             problems.push(problem.dir(&dir.path).next(next));
         };
         if volume.kept == VolumeBacking::Elsewhere {

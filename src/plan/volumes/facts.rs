@@ -172,9 +172,13 @@ impl SpaceFacts {
 #[serde(rename_all = "snake_case")]
 pub enum DirProblem {
     /// The dir cannot be accessed.
-    Missing { cause: FileError },
+    Missing {
+        cause: FileError,
+    },
     /// A mount point in `/etc/fstab` is not mounted.
-    NotMounted { mount_point: PathBuf },
+    NotMounted {
+        mount_point: PathBuf,
+    },
     /// The broker has taken the dir offline.
     Offline {
         /// The time from the broker's server log. `None` if only the released lock shows it.

@@ -168,11 +168,18 @@ impl Walk<'_, '_> {
         let is_control = header.attributes.is_control();
         if !is_control && !is_metadata(self.kind, &record) {
             let head = base_row("record", &record).with("sequence", record.sequence);
-            return Ok(self.report.row(&RecordRow::new(head, record.key, record.value, Some(Headers(record)), self.kind))?);
+            return Ok(self.report.row(&RecordRow::new(
+                head,
+                record.key,
+                record.value,
+                Some(Headers(record)),
+                self.kind,
+            ))?);
         }
         // The decoded fields take many times the size of the record.
         if record.value.map_or(0, <[u8]>::len) > DUMPED_METADATA_RECORD.len() {
-            let text = format!("The record at offset {} is larger than the limit of {DUMPED_METADATA_RECORD}.", record.offset);
+            let text =
+                format!("The record at offset {} is larger than the limit of {DUMPED_METADATA_RECORD}.", record.offset);
             return self.finding("batch_too_long", DumpSeverity::Warning, text);
         }
         let row = if is_control { control_row(&record) } else { metadata_row(&record) };
@@ -210,7 +217,8 @@ impl Walk<'_, '_> {
                 for message in set.messages() {
                     self.records += 1;
                     if self.depth == DumpDepth::Records {
-                        let head = DumpRow::new("record").with("offset", message.offset).with("timestamp", message.timestamp);
+                        let head =
+                            DumpRow::new("record").with("offset", message.offset).with("timestamp", message.timestamp);
                         self.report.row(&RecordRow::new(head, message.key, message.value, None, self.kind))?;
                     }
                 }

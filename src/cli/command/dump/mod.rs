@@ -506,7 +506,9 @@ fn quorum_state(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<Dump
                 .with("voted_directory_id", state.voted_directory_id.map(|id| id.to_string()))
                 .with("current_voters", state.current_voters),
         )?,
-        Err(error) => report.finding("malformed", DumpSeverity::Fatal, 0, format!("{error}. Kafka would fail to start."))?,
+        Err(error) => {
+            report.finding("malformed", DumpSeverity::Fatal, 0, format!("{error}. Kafka would fail to start."))?
+        }
     }
     Ok(DumpRow::new("summary"))
 }

@@ -61,7 +61,9 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("volumes", ["cluster"]) => Action::ClusterVolumes,
         ("free", []) => Action::FreeSpace { target: None, dir: None },
         ("free", [size]) => Action::FreeSpace { target: Some(parse_target(size)?), dir: None },
-        ("free", [size, dir]) => Action::FreeSpace { target: Some(parse_target(size)?), dir: Some(log_dir(dir, state)?) },
+        ("free", [size, dir]) => {
+            Action::FreeSpace { target: Some(parse_target(size)?), dir: Some(log_dir(dir, state)?) }
+        }
         ("cleanup", ["stale-files"]) => Action::Do(Operation::clean_up(CleanupGoal::Leftovers)),
         ("cleanup", ["strays"]) => Action::Do(Operation::clean_up(CleanupGoal::Strays)),
         ("cleanup", ["past-retention", topics @ ..]) => {
@@ -415,7 +417,9 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
             let (name, place) = names.split_at(names.len().min(1));
             Operation::Records(partition(name)?, place.join(" "))
         }
-        ("export", _) => Operation::Export(partition(names)?, admin::parse_offset(given.value("from-offset").unwrap_or("0"))?),
+        ("export", _) => {
+            Operation::Export(partition(names)?, admin::parse_offset(given.value("from-offset").unwrap_or("0"))?)
+        }
         ("audit", []) => report(ReportKind::Audit),
         ("jobs", []) => report(ReportKind::Jobs),
         ("quarantine", ["ls"]) => report(ReportKind::Quarantine),
@@ -435,8 +439,10 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
         ("transactions", _) => match (given.value("abort"), given.value("start-offset"), names) {
             (None, None, _) => report(ReportKind::Transactions),
             (Some(name), Some(start), []) | (Some(name), None, &[start]) => {
-                let abort =
-                    AdminRequest::AbortTransaction { partition: parse_partition(name)?, start_offset: admin::parse_offset(start)? };
+                let abort = AdminRequest::AbortTransaction {
+                    partition: parse_partition(name)?,
+                    start_offset: admin::parse_offset(start)?,
+                };
                 Operation::Change(abort)
             }
             _ => return Ok(None),

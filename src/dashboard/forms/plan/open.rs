@@ -154,9 +154,7 @@ pub(super) fn offline_obstacle(state: &State, shown: &ShownPlan) -> Option<Strin
     let refusal = if shown.plan.beside_broker { rules::busy } else { rules::offline_refusal };
     let gate = || match &state.view.dialogs.facts_of(shown).gate {
         Some(answer) => answer.as_ref().err().map(Refused::text),
-        None if shown.was_in_use => {
-            Some("The broker was running when this plan was made. Make a new plan.".to_owned())
-        }
+        None if shown.was_in_use => Some("The broker was running when this plan was made. Make a new plan.".to_owned()),
         None if !shown.plan.needs_kafka_version() => None,
         None => state.world.broker.as_ref()?.act_refused.as_ref().map(cannot),
     };

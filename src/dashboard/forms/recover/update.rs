@@ -36,7 +36,8 @@ pub(crate) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects)
 
 /// Continues with the newest plan. Returns `false` if the recovery form does not wait for it.
 pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
-    let Some(Overlay::Recover(form @ RecoverForm { step: RecoverStage::Scanning, .. })) = current(state).cloned() else {
+    let Some(Overlay::Recover(form @ RecoverForm { step: RecoverStage::Scanning, .. })) = current(state).cloned()
+    else {
         return false;
     };
     // The plan may answer an earlier request that was cancelled too late.

@@ -175,8 +175,8 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 /// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
 fn follow_release(state: &mut State, effects: &mut Effects) {
     let is_pending = |step: &NextStep| step.kind.is_stop() || step.code.as_deref() == Some(MAY_START);
-    let is_released = state.world.is_broker_down()
-        && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
+    let is_released =
+        state.world.is_broker_down() && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
     let route = &mut state.view.route;
     if is_released
         && let Some(active) = &mut route.run

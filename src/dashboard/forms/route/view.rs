@@ -259,12 +259,8 @@ fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style)
             let back = if active.run.has_started() { "The broker is back. " } else { "" };
             format!("{back}krescue watches the volumes for {} more.", duration(left))
         }
-        _ if state.world.is_broker_down() && active.run.has_started() => {
-            "Waiting for the broker's process.".to_owned()
-        }
-        _ if state.world.is_broker_down() && state.world.logs.awaits_verdict() => {
-            checking_text(state)
-        }
+        _ if state.world.is_broker_down() && active.run.has_started() => "Waiting for the broker's process.".to_owned(),
+        _ if state.world.is_broker_down() && state.world.logs.awaits_verdict() => checking_text(state),
         _ => match state.view.route.outline.as_ref().and_then(|outline| outline.steps.first()) {
             Some(step) if step.task == OutlineTask::Outside => return (operator_text(step, state), theme.warn),
             Some(step) if step.task == OutlineTask::Wait => with_period(&step.title.replacen("Wait", "Waiting", 1)),
@@ -289,8 +285,11 @@ fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
     }
     let has_steps = outline.is_some_and(|outline| outline.listed().next().is_some());
     let can_run = runnable(state).is_some() && obstacle(state).is_none();
-    let run_label =
-        if state.view.route.end.as_ref().is_none_or(|end| *end == RouteRunEnd::Finished) { "Run all" } else { "Continue" };
+    let run_label = if state.view.route.end.as_ref().is_none_or(|end| *end == RouteRunEnd::Finished) {
+        "Run all"
+    } else {
+        "Continue"
+    };
     let keys = [
         can_run.then_some(KeyHint::new("w", run_label)),
         has_steps.then_some(KeyHint::new("R", "Next step only")),

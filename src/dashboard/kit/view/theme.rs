@@ -19,10 +19,7 @@ pub enum ThemeError {
     Layout(#[from] toml::de::Error),
     /// A word is neither a color nor an attribute.
     #[error("{role}: \"{word}\" is not a color or an attribute")]
-    Word {
-        role: &'static str,
-        word: String,
-    },
+    Word { role: &'static str, word: String },
 }
 
 /// A style for each role on the screen.

@@ -142,7 +142,10 @@ fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
             prose.text("Asking the brokers for their log dirs.", theme.busy);
         }
         (None, Some(ids)) if !ids.is_empty() => {
-            prose.text(format!("No log dirs from {}: down, not answering, or not authorized.", brokers(ids)), theme.warn);
+            prose.text(
+                format!("No log dirs from {}: down, not answering, or not authorized.", brokers(ids)),
+                theme.warn,
+            );
         }
         (None, Some(_)) => {}
     }

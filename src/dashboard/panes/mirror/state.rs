@@ -443,7 +443,8 @@ impl MirrorView {
         self.lint_counts = world.lint_counts();
         let mut shown = self.page.items(world);
         if self.filter.is_active() {
-            shown.retain(|item| self.filter.lets_pass(item.names(world).unwrap_or_default().iter().map(String::as_str)));
+            shown
+                .retain(|item| self.filter.lets_pass(item.names(world).unwrap_or_default().iter().map(String::as_str)));
         }
         shown.order_by(|a, b| self.compare(world, *a, *b).then(a.cmp(b)));
         self.items = shown;

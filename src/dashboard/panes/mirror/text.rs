@@ -8,7 +8,8 @@ use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::state::State;
 use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
 use crate::present::mirror::{
-    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, UNKNOWN, flow_state, partition_text, position_text, version_text,
+    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, UNKNOWN, flow_state, partition_text, position_text,
+    version_text,
 };
 use crate::present::text::{age, count, offset, plural, recent_age, sentence};
 use crate::terms::command_line::CommandWord;
@@ -81,7 +82,9 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
             let command = CommandLine::mirror()
                 .cluster(CommandWord::pair(&name.source, Placeholder::Dir))
                 .cluster(CommandWord::pair(&name.target, Placeholder::Address));
-            notes.push(TextTone::Next.note(format!("Some partitions could not be counted. Name both clusters: {command}")));
+            notes.push(
+                TextTone::Next.note(format!("Some partitions could not be counted. Name both clusters: {command}")),
+            );
         }
     } else {
         notes.push(TextTone::Plain.note(format!("The flow {}.", flow_state(flow.state))));

@@ -80,10 +80,7 @@ pub(crate) fn plan_failover(context: &Context, request: FailoverRequest, message
     });
 }
 
-fn spawn_planning(
-    messages: &MessageSender,
-    plan: impl FnOnce() -> Result<CheckedChange, OpError> + Send + 'static,
-) {
+fn spawn_planning(messages: &MessageSender, plan: impl FnOnce() -> Result<CheckedChange, OpError> + Send + 'static) {
     messages.spawn_event(move || match plan() {
         Ok(checked) => Event::ChangePlanned(Arc::new(checked)),
         Err(error) => Event::ChangeNotPlanned(one_line(&error)),

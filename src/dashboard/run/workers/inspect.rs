@@ -174,11 +174,7 @@ impl InspectionThread {
 }
 
 /// Inspects the broker for a requested scan, in a thread. Who uses the log dirs decides how fast batches may be read.
-pub(crate) fn inspect_for_scan(
-    context: &Arc<Context>,
-    candidate: BrokerCandidate,
-    messages: &MessageSender,
-) {
+pub(crate) fn inspect_for_scan(context: &Arc<Context>, candidate: BrokerCandidate, messages: &MessageSender) {
     let context = Arc::clone(context);
     messages.spawn(move |messages| {
         let host = Host::open(&context, candidate, HostAccess::PLAN_WITH_METADATA).map(|host| {

@@ -75,12 +75,7 @@ fn walked_dirs(volumes: Option<&VolumesFacts>) -> Vec<PathBuf> {
 }
 
 /// Lists the files of a partition dir, or of a directory outside the log dirs, in a thread.
-pub(crate) fn list_files(
-    volumes: Option<&VolumesFacts>,
-    dir: PathBuf,
-    name: String,
-    messages: &MessageSender,
-) {
+pub(crate) fn list_files(volumes: Option<&VolumesFacts>, dir: PathBuf, name: String, messages: &MessageSender) {
     let dirs = walked_dirs(volumes);
     messages.spawn_event(move || {
         let files = if is_outside_dir(name.as_ref()) {

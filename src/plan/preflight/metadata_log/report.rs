@@ -37,7 +37,7 @@ const NAME_THE_RELEASE: &str = "Name the installed release with --kafka-version 
 pub(super) fn problem(node: &MetadataNode<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> Problem {
     let (at_startup, severity) = effect(node, prediction, strays);
     let cause = cause_text(node, &prediction.cause);
-    let text = join_sentences([cause,  outcome_text(node, prediction), strays_text(strays)]);
+    let text = join_sentences([cause, outcome_text(node, prediction), strays_text(strays)]);
     let mut problem =
         Problem::new(code(prediction), at_startup, text).severity(severity).next(next_step(node, prediction));
     if let MetadataLogCause::Unreadable(error) = &prediction.cause {
@@ -497,7 +497,11 @@ fn next_step(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> String {
     if prediction.outcome == PredictedStartup::DependsOnRelease {
         return cause_step(node, prediction);
     }
-    join_sentences([command_step(node, prediction), cause_step(node, prediction), repair_step(node, &prediction.repair)])
+    join_sentences([
+        command_step(node, prediction),
+        cause_step(node, prediction),
+        repair_step(node, &prediction.repair),
+    ])
 }
 
 /// Names the command that plans the repair. The manual steps follow it.

@@ -410,7 +410,8 @@ impl<'a> InspectedLog<'a, '_> {
             _ => 0,
         };
         let by_file = self.inspection.file_beyond_end.as_ref().map(|(file, offset)| (file.as_str(), *offset));
-        let by_epoch = self.node.dir.and_then(PartitionFacts::last_epoch).filter(|entry| entry.start_offset > end_offset);
+        let by_epoch =
+            self.node.dir.and_then(PartitionFacts::last_epoch).filter(|entry| entry.start_offset > end_offset);
         let (file, offset) = by_file.or(by_epoch.map(|entry| (LEADER_EPOCH_CHECKPOINT, entry.start_offset)))?;
         if last.is_some() && offset <= end_offset.plus(in_last_batch.into()) {
             return None;

@@ -416,8 +416,7 @@ impl<'a> HostMap<'a> {
         let Some((log, judged)) = host.logs.get(number).zip(self.outlook.judged.logs.get(number)) else {
             return Vec::new();
         };
-        SegmentMap::new(&log.facts, judged, view.scale, host.now, width)
-            .columns(&log.facts, view.marks.of(&log.facts))
+        SegmentMap::new(&log.facts, judged, view.scale, host.now, width).columns(&log.facts, view.marks.of(&log.facts))
     }
 
     /// Returns the bar of a topic: its bytes grouped by fate. Damage is drawn where the bar of its partition has it.
