@@ -86,7 +86,6 @@ impl DiskError {
         format!("{self}: {}", self.source)
     }
 
-    /// Returns whether the file or directory does not exist.
     pub(crate) fn is_not_found(&self) -> bool {
         self.source.kind() == io::ErrorKind::NotFound
     }

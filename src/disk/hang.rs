@@ -73,6 +73,7 @@ type Call = Box<dyn FnOnce() + Send>;
 static WATCHED: RwLock<Vec<(PathBuf, Care)>> = RwLock::new(Vec::new());
 static STUCK: Mutex<Vec<Stuck>> = Mutex::new(Vec::new());
 static HAS_STUCK: AtomicBool = AtomicBool::new(false);
+static WATCHDOG: Once = Once::new();
 static REPORTER: Mutex<Option<Reporter>> = Mutex::new(None);
 
 thread_local! {
@@ -87,8 +88,7 @@ pub(crate) fn report_hangs_to(report: impl Fn(String) + Send + Sync + 'static) {
 }
 
 fn reporter() -> Option<Reporter> {
-    let reporter = REPORTER.lock().unwrap_or_else(PoisonError::into_inner);
-    reporter.clone()
+    REPORTER.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 /// Reports a call that has waited for `seconds`. `effect` says what krescue does about it.
@@ -110,15 +110,14 @@ pub(crate) fn watch_log_dirs(log_dirs: &[PathBuf]) -> Vec<DiskError> {
         take_care(dir, Care::UncachedReads);
     }
     if reporter().is_some() {
-        start_watchdog();
+        WATCHDOG.call_once(|| drop(spawn_without_signals("krescue-watch", run_watchdog)));
     }
     let test = |dir: &PathBuf| {
         let error = on_helper(DiskAction::Read, dir, probe).err()?;
         Some(DiskError::new(DiskAction::Read, dir, error))
     };
     std::thread::scope(|scope| {
-        let tests = log_dirs.iter().map(|dir| scope.spawn(move || test(dir)));
-        let tests: Vec<_> = tests.collect();
+        let tests: Vec<_> = log_dirs.iter().map(|dir| scope.spawn(move || test(dir))).collect();
         let errors = tests.into_iter().filter_map(|thread| thread.join().ok()?);
         errors.filter(DiskError::is_hang).collect()
     })
@@ -221,10 +220,8 @@ fn stuck_beside(path: &Path) -> Result<usize, Hang> {
     HAS_STUCK.store(!stuck.is_empty(), Ordering::Relaxed);
     let mut beside = stuck.iter().filter(|call| path.starts_with(&call.log_dir));
     let count = beside.clone().count();
-    match beside.find(|call| count >= MAX_STUCK || path.starts_with(&call.path)) {
-        Some(_) => Err(Hang::Earlier),
-        None => Ok(count),
-    }
+    let is_blocked = count >= MAX_STUCK || beside.any(|call| path.starts_with(&call.path));
+    if is_blocked { Err(Hang::Earlier) } else { Ok(count) }
 }
 
 /// Runs `call` on this thread's helper, and abandons it if it does not return in time.
@@ -364,11 +361,6 @@ struct Wait {
     task: PathBuf,
     /// The thread's counters of context switches.
     switches: String,
-}
-
-fn start_watchdog() {
-    static STARTED: Once = Once::new();
-    STARTED.call_once(|| drop(spawn_without_signals("krescue-watch", run_watchdog)));
 }
 
 fn run_watchdog() {

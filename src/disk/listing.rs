@@ -107,16 +107,12 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
         if name == c"." || name == c".." {
             continue;
         }
-        if entry.file_type() == FileType::Directory
-            && let Some(name) = name.to_str().ok().filter(|name| spares(name))
-        {
-            skipped.push(name.to_owned());
-            continue;
-        }
-        if entry.file_type() == FileType::Directory {
-            dirs.push(name.to_owned());
-        } else {
+        if entry.file_type() != FileType::Directory {
             add(name, entry.file_type(), inspect(name))?;
+        } else if let Some(spared) = name.to_str().ok().filter(|name| spares(name)) {
+            skipped.push(spared.to_owned());
+        } else {
+            dirs.push(name.to_owned());
         }
     }
     let stats = match dirs.len() {
@@ -268,18 +264,18 @@ mod tests {
         }
         let (listed, _) = list(dir.path(), |_| true).unwrap();
         assert!(listed.iter().map(|entry| &entry.name).eq(&names));
-        let told = std::fs::metadata(dir.path().join(&names[7])).unwrap();
+        let metadata = std::fs::metadata(dir.path().join(&names[7])).unwrap();
         let expected = FileStat {
             kind: DiskEntryKind::File,
             len: 200,
-            allocated: told.blocks() * 512,
-            inode: told.ino(),
-            device: told.dev(),
-            mtime_ns: told.mtime() * 1_000_000_000 + told.mtime_nsec(),
-            changed_ns: told.ctime() * 1_000_000_000 + told.ctime_nsec(),
-            uid: told.uid(),
-            gid: told.gid(),
-            mode: told.mode() & 0o7777,
+            allocated: metadata.blocks() * 512,
+            inode: metadata.ino(),
+            device: metadata.dev(),
+            mtime_ns: metadata.mtime() * 1_000_000_000 + metadata.mtime_nsec(),
+            changed_ns: metadata.ctime() * 1_000_000_000 + metadata.ctime_nsec(),
+            uid: metadata.uid(),
+            gid: metadata.gid(),
+            mode: metadata.mode() & 0o7777,
         };
         assert_eq!(listed[7].stat, expected);
     }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
-use super::error::{DiskAction, DiskError};
+use super::error::{DiskAction, DiskError, if_exists};
 use super::files;
 use super::hang::{Care, guarded};
 use super::mounts::identity;
@@ -31,13 +31,8 @@ pub enum LockState {
 
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {
-    /// Another process holds the lock.
     #[error("{} is locked by {}", dir.display(), holder(*pid))]
-    Held {
-        dir: PathBuf,
-        /// The holder's pid, if the system reports it.
-        pid: Option<u32>,
-    },
+    Held { dir: PathBuf, pid: Option<u32> },
     #[error(transparent)]
     Disk(#[from] DiskError),
 }
@@ -80,7 +75,8 @@ impl LogDirLock {
         match fcntl(file.as_fd(), FcntlArg::F_OFD_SETLK(&whole_file_write_lock())) {
             Ok(_) => Self::verify_path(file, &path),
             Err(nix::Error::EAGAIN | nix::Error::EACCES) => {
-                Err(LockError::Held { dir: dir.to_owned(), pid: holder_of(&file) })
+                let pid = if let Ok(LockState::Held { pid }) = state_of(&file) { pid } else { None };
+                Err(LockError::Held { dir: dir.to_owned(), pid })
             }
             Err(error) => Err(DiskError::new(DiskAction::Lock, &path, error.into()).into()),
         }
@@ -104,10 +100,8 @@ pub fn lock_state(dir: &Path) -> Result<LockState, DiskError> {
 }
 
 fn state_of_path(path: &Path) -> Result<LockState, DiskError> {
-    let file = match files::open(path) {
-        Ok(file) => file,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(LockState::Free),
-        Err(error) => return Err(DiskError::new(DiskAction::Open, path, error)),
+    let Some(file) = if_exists(files::open(path).map_err(DiskError::of(DiskAction::Open, path)))? else {
+        return Ok(LockState::Free);
     };
     state_of(&file).map_err(|error| DiskError::new(DiskAction::Lock, path, error.into()))
 }
@@ -122,13 +116,6 @@ fn state_of(file: &File) -> nix::Result<LockState> {
     // −1 stands for an open-file-description lock, 0 for a process outside of this pid namespace.
     let pid = u32::try_from(lock.l_pid).ok().filter(|pid| *pid > 0);
     Ok(LockState::Held { pid })
-}
-
-fn holder_of(file: &File) -> Option<u32> {
-    match state_of(file) {
-        Ok(LockState::Held { pid }) => pid,
-        _ => None,
-    }
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "the constants are at most 2")]

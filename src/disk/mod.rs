@@ -2,7 +2,6 @@
 //!
 //! This is the only layer that opens Kafka's files, and it changes them only through [`Storage`].
 
-mod allocator;
 mod cached_storage;
 mod deleted_segments;
 mod error;
@@ -37,7 +36,6 @@ mod volume;
 mod volume_sync;
 mod workers;
 
-pub(crate) use allocator::release_free_memory;
 pub(crate) use cached_storage::CachedStorage;
 pub(crate) use deleted_segments::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use error::if_exists;
@@ -77,7 +75,7 @@ pub(crate) use user::User;
 pub(crate) use volume::ext_bytes_in;
 pub(crate) use volume::{VolumeSpace, ext_bytes, is_on_parents_mount, pool_of, simulate_volumes};
 pub(crate) use volume_sync::VolumeSync;
-pub(crate) use workers::{MAX_WAITING, cores, map_while_waiting, run_workers};
+pub(crate) use workers::{MAX_WAITING, cores, map_while_waiting, release_free_memory, run_workers};
 
 pub use error::{DiskAction, DiskError};
 pub use lock::{LockState, LogDirLock, lock_state};

@@ -13,7 +13,7 @@ use procfs_core::process::{Stat, StatFlags};
 use procfs_core::{FromRead as _, Uptime};
 
 use super::files;
-use super::volume::Volume;
+use super::volume::{Volume, ext4_counter};
 use super::volume_sync::VolumeSync;
 
 /// Older kernels cut the name of a thread after this many bytes.
@@ -61,7 +61,7 @@ impl MountHistory {
     /// Returns how many bytes were written to the volume since it was mounted. ext4 counts them only after a sync.
     pub(crate) fn written_bytes(&self) -> Option<u64> {
         match self.file_system {
-            FileSystem::Ext4 => self.ext4_counter("session_write_kbytes")?.checked_mul(1024),
+            FileSystem::Ext4 => ext4_counter(&self.device, "session_write_kbytes")?.checked_mul(1024),
             FileSystem::Xfs => {
                 let stats = read_to_string(format!("/sys/fs/xfs/{}/stats/stats", self.device)).ok()?;
                 let counters = stats.lines().find_map(|line| line.strip_prefix("xpc "))?;
@@ -73,11 +73,7 @@ impl MountHistory {
     /// Checks whether ext4 may have counted an error or a warning, such as a failed write. XFS counts none.
     pub(crate) fn may_have_failed(&self) -> bool {
         let counters = ["errors_count", "warning_count"];
-        self.file_system == FileSystem::Ext4 && counters.iter().any(|name| self.ext4_counter(name) != Some(0))
-    }
-
-    fn ext4_counter(&self, name: &str) -> Option<u64> {
-        read_to_string(format!("/sys/fs/ext4/{}/{name}", self.device)).ok()?.trim().parse().ok()
+        self.file_system == FileSystem::Ext4 && counters.iter().any(|name| ext4_counter(&self.device, name) != Some(0))
     }
 }
 

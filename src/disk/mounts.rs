@@ -96,13 +96,8 @@ pub(crate) fn dirs_mounted_by_containers(mount_point: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Returns the mount point that `/etc/fstab` lists for `path` if nothing is mounted there.
-pub(super) fn missing_mount(mounts: &[Mount], path: &Path) -> Option<PathBuf> {
-    let text = std::fs::read_to_string("/etc/fstab").unwrap_or_default();
-    missing_of(&text, mounts, path)
-}
-
-fn missing_of(fstab: &str, mounts: &[Mount], path: &Path) -> Option<PathBuf> {
+/// Returns the mount point that the text of `/etc/fstab` lists for `path` if nothing is mounted there.
+pub(super) fn missing_mount(fstab: &str, mounts: &[Mount], path: &Path) -> Option<PathBuf> {
     let points = fstab.lines().filter_map(|line| {
         let mut fields = line.split_whitespace();
         let source = fields.next().filter(|source| !source.starts_with('#'))?;
@@ -168,7 +163,7 @@ mod tests {
         assert_eq!(found.source, "/dev/vda");
         let fstab = "# data\nUUID=1 / ext4 defaults 0 1\nUUID=2 /data\\040one xfs noatime 0 0\n\
                      UUID=3 /lost xfs defaults 0 0\n/swap none swap sw 0 0\n";
-        let missing = |path: &str| missing_of(fstab, &mounts, Path::new(path));
+        let missing = |path: &str| missing_mount(fstab, &mounts, Path::new(path));
         assert_eq!(missing("/data one/kafka"), None);
         assert_eq!(missing("/lost/kafka"), Some(PathBuf::from("/lost")));
         assert_eq!(missing("/elsewhere"), None);

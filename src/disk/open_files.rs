@@ -184,8 +184,7 @@ pub(super) fn program(process: &Path) -> Option<PathBuf> {
 
 fn parent_of(process: &Path) -> Option<PathBuf> {
     let status = std::fs::read_to_string(process.join("status")).ok()?;
-    let mut lines = status.lines();
-    let parent = lines.find_map(|line| line.strip_prefix("PPid:")?.trim().parse::<u32>().ok())?;
+    let parent = status.lines().find_map(|line| line.strip_prefix("PPid:")?.trim().parse::<u32>().ok())?;
     Some(PathBuf::from(format!("/proc/{parent}")))
 }
 

@@ -6,34 +6,31 @@ use std::path::Path;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 
+/// An argument of `mount` that is left out.
+const NOTHING: Option<&str> = None;
+
 /// Mounts a tmpfs of `bytes` on `dir` in a new mount namespace. The mount disappears when the last process in the
 /// namespace exits. Call this before starting any thread.
 ///
 /// It fails without the privilege to mount.
 pub(crate) fn mount_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWNS)?;
-    let nothing: Option<&str> = None;
-    let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
-    mount(nothing, "/", nothing, private, nothing)?;
+    mount(NOTHING, "/", NOTHING, MsFlags::MS_REC | MsFlags::MS_PRIVATE, NOTHING)?;
     let size = format!("size={bytes}");
     let kind = Some("tmpfs");
-    mount(kind, dir, kind, MsFlags::empty(), Some(size.as_str()))?;
-    Ok(())
+    Ok(mount(kind, dir, kind, MsFlags::empty(), Some(size.as_str()))?)
 }
 
 /// Resizes a tmpfs from [`mount_private_tmpfs`]. It fails if the contents exceed `bytes`.
 pub(crate) fn resize_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
-    let nothing: Option<&str> = None;
     let size = format!("size={bytes}");
-    mount(nothing, dir, nothing, MsFlags::MS_REMOUNT, Some(size.as_str()))?;
-    Ok(())
+    Ok(mount(NOTHING, dir, NOTHING, MsFlags::MS_REMOUNT, Some(size.as_str()))?)
 }
 
 /// Makes a tmpfs from [`mount_private_tmpfs`] read-only.
 pub(crate) fn remount_read_only(dir: &Path) -> io::Result<()> {
-    let nothing: Option<&str> = None;
     let flags = MsFlags::MS_REMOUNT | MsFlags::MS_RDONLY;
-    Ok(mount(nothing, dir, nothing, flags, nothing)?)
+    Ok(mount(NOTHING, dir, NOTHING, flags, NOTHING)?)
 }
 
 /// Enters a new user namespace with the same user and group. There, any user may mount a private tmpfs.

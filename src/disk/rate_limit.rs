@@ -92,10 +92,10 @@ mod tests {
 
     #[test]
     fn a_rate_is_kept() {
-        let pace = ReadRateLimiter::limited(Some(4 << 20));
+        let limiter = ReadRateLimiter::limited(Some(4 << 20));
         // After an idle second, only the burst of 100 ms is credited.
         let now = Instant::now() + Duration::from_secs(1);
-        let delays = [(); 3].map(|()| pace.delay(1 << 20, now).as_millis());
+        let delays = [(); 3].map(|()| limiter.delay(1 << 20, now).as_millis());
         assert_eq!(delays, [150, 400, 650]);
     }
 
@@ -109,9 +109,9 @@ mod tests {
 
     #[test]
     fn a_stop_ends_the_wait() {
-        let pace = ReadRateLimiter::limited(Some(1)).until(Arc::new(AtomicBool::new(true)));
+        let limiter = ReadRateLimiter::limited(Some(1)).until(Arc::new(AtomicBool::new(true)));
         let started = Instant::now();
-        pace.acquire(100);
+        limiter.acquire(100);
         assert!(started.elapsed().as_secs() < 50);
     }
 

@@ -148,7 +148,7 @@ impl<'a> SegmentBytes<'a> {
 
     /// Prepares for another pass from the start of the file, after which the page cache is restored too.
     pub(crate) fn rewind(&mut self) {
-        self.evict_before(self.start + self.filled as u64, true);
+        self.evict_before(self.start + self.filled as u64);
         (self.start, self.filled, self.dropped) = (0, 0, 0);
     }
 
@@ -172,10 +172,7 @@ impl<'a> SegmentBytes<'a> {
     /// Moves the buffered bytes from `position` to the start of the buffer, or discards everything if `position` is not
     /// buffered.
     fn keep_from(&mut self, position: u64) {
-        let skip = position
-            .checked_sub(self.start)
-            .and_then(|skip| usize::try_from(skip).ok())
-            .filter(|skip| *skip <= self.filled);
+        let skip = position.checked_sub(self.start).and_then(|skip| usize::try_from(skip).ok());
         let place = self.buffer_start();
         self.start = position;
         match skip.filter(|skip| *skip < self.filled) {
@@ -229,18 +226,17 @@ impl<'a> SegmentBytes<'a> {
                 }
                 // The needed bytes were read, and the caller may never reach the unreadable ones.
                 Err(_) if self.filled >= wanted && self.filled > 0 => break,
-                Err(error) => {
-                    return Err(DiskError::new(DiskAction::Read, self.path, error).at(at));
-                }
+                Err(error) => return Err(DiskError::new(DiskAction::Read, self.path, error).at(at)),
             }
         }
-        self.evict_before(self.start, false);
+        // Only whole steps are evicted while the reader is still in the file.
+        self.evict_before(self.start - self.start % DROP_STEP);
         Ok(())
     }
 
     /// Evicts the steps before `position` from the page cache, unless they were cached before the first read.
-    fn evict_before(&mut self, position: u64, all: bool) {
-        while self.dropped < position && (all || position - self.dropped >= DROP_STEP) {
+    fn evict_before(&mut self, position: u64) {
+        while self.dropped < position {
             let step = usize::try_from(self.dropped / DROP_STEP).unwrap_or(usize::MAX);
             if self.was_cached.get(step) == Some(&false) {
                 self.file.drop_cached(self.dropped, DROP_STEP);
@@ -252,7 +248,7 @@ impl<'a> SegmentBytes<'a> {
 
 impl Drop for SegmentBytes<'_> {
     fn drop(&mut self) {
-        self.evict_before(self.start + self.filled as u64, true);
+        self.evict_before(self.start + self.filled as u64);
     }
 }
 

@@ -189,8 +189,7 @@ impl Storage for RealStorage {
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
         let target = files::create(to, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, to))?;
-        let piece = CopyRange { from: position, len, to: 0 };
-        copy_piece(from, piece, &target, to)
+        copy_piece(from, CopyRange { from: position, len, to: 0 }, &target, to)
     }
 
     fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {

@@ -1,8 +1,9 @@
 //! Measures the disk usage of a directory tree that is not Kafka's.
 
 use std::collections::BTreeSet;
+use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The maximum number of entries visited, because such a tree can be of any size.
 const MAX_ENTRIES: u64 = 1_000_000;
@@ -33,35 +34,18 @@ impl TreeUsage {
     }
 
     /// For a file with several links, `divisor` returns what its size is divided by, or `None` to leave it out.
-    fn of(path: &Path, mut divisor: impl FnMut(&std::fs::Metadata) -> Option<u64>) -> Self {
+    fn of(path: &Path, mut divisor: impl FnMut(&Metadata) -> Option<u64>) -> Self {
         let mut usage = Self::default();
         let Ok(top) = std::fs::symlink_metadata(path) else {
             usage.is_partial = true;
             return usage;
         };
-        let mut dirs: Vec<PathBuf> = Vec::new();
+        usage.add(&top, &mut divisor);
+        let mut dirs = Vec::from_iter(top.is_dir().then(|| path.to_owned()));
         let mut entries = 0_u64;
-        let mut take = |path: PathBuf, metadata: &std::fs::Metadata, dirs: &mut Vec<PathBuf>| {
-            if metadata.dev() != top.dev() {
-                return;
-            }
-            let is_linked = metadata.nlink() > 1 && !metadata.is_dir();
-            let Some(parts) = (if is_linked { divisor(metadata) } else { Some(1) }) else {
-                return;
-            };
-            usage.allocated = usage.allocated.saturating_add(metadata.blocks().saturating_mul(512) / parts);
-            if metadata.is_dir() {
-                dirs.push(path);
-            } else {
-                usage.files += 1;
-                usage.len = usage.len.saturating_add(metadata.len() / parts);
-            }
-        };
-        take(path.to_owned(), &top, &mut dirs);
-        let mut is_partial = false;
         while let Some(dir) = dirs.pop() {
             let Ok(listed) = std::fs::read_dir(&dir) else {
-                is_partial = true;
+                usage.is_partial = true;
                 continue;
             };
             for entry in listed.flatten() {
@@ -71,13 +55,28 @@ impl TreeUsage {
                     return usage;
                 }
                 match entry.metadata() {
-                    Ok(metadata) => take(entry.path(), &metadata, &mut dirs),
-                    Err(error) => is_partial |= error.kind() != std::io::ErrorKind::NotFound,
+                    Ok(metadata) if metadata.dev() != top.dev() => {}
+                    Ok(metadata) => {
+                        usage.add(&metadata, &mut divisor);
+                        dirs.extend(metadata.is_dir().then(|| entry.path()));
+                    }
+                    Err(error) => usage.is_partial |= error.kind() != std::io::ErrorKind::NotFound,
                 }
             }
         }
-        usage.is_partial = is_partial;
         usage
+    }
+
+    fn add(&mut self, entry: &Metadata, divisor: impl FnOnce(&Metadata) -> Option<u64>) {
+        let is_linked = entry.nlink() > 1 && !entry.is_dir();
+        let Some(parts) = (if is_linked { divisor(entry) } else { Some(1) }) else {
+            return;
+        };
+        self.allocated = self.allocated.saturating_add(entry.blocks().saturating_mul(512) / parts);
+        if !entry.is_dir() {
+            self.files += 1;
+            self.len = self.len.saturating_add(entry.len() / parts);
+        }
     }
 }
 

@@ -62,7 +62,7 @@ impl FileVersion {
     }
 }
 
-/// An open file, and what tells it from every other file of its volume, also after a reboot.
+/// An open file, and what distinguishes it from every other file of its volume, also after a reboot.
 pub(crate) struct IdentifiedFile {
     pub(crate) file: Box<dyn ReadAt>,
     pub(crate) version: FileVersion,

@@ -24,6 +24,7 @@ use super::error::{DiskAction, DiskError};
 use super::hang::{Care, guarded};
 use super::mounts::{Mount, missing_mount, mount_of, read_mounts};
 use super::tree_usage::tree_usage;
+use crate::format::cursor::little_endian;
 
 const BTRFS_MAGIC: u32 = 0x9123_683E;
 const ZFS_MAGIC: u32 = 0x2FC1_2FC1;
@@ -87,7 +88,8 @@ impl Volume {
     /// Returns the mount point that `/etc/fstab` lists for `dir` if nothing is mounted there.
     pub(crate) fn missing_mount(dir: &Path) -> Option<PathBuf> {
         let real = std::fs::canonicalize(dir).ok().or_else(|| through_link(dir)).unwrap_or_else(|| dir.to_owned());
-        let mount_point = missing_mount(&read_mounts(), &real)?;
+        let fstab = std::fs::read_to_string("/etc/fstab").unwrap_or_default();
+        let mount_point = missing_mount(&fstab, &read_mounts(), &real)?;
         SimulatedVolume::of(dir).is_none().then_some(mount_point)
     }
 
@@ -98,9 +100,7 @@ impl Volume {
 
     /// Returns the error count that ext4 keeps for this device, or `None` for other file systems.
     pub(crate) fn counted_errors(&self) -> Option<u64> {
-        let name = self.device_name()?;
-        let path = Path::new("/sys/fs/ext4").join(name).join("errors_count");
-        std::fs::read_to_string(path).ok()?.trim().parse().ok()
+        ext4_counter(&self.device_name()?, "errors_count")
     }
 
     /// Returns the kernel's name of the block device (`sdb1`).
@@ -114,11 +114,8 @@ impl Volume {
     pub(crate) fn is_network(&self) -> bool {
         const NETWORK: [&str; 10] =
             ["nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "9p", "afs"];
-        NETWORK.contains(&self.fs_type.as_str())
-            || self
-                .fs_type
-                .strip_prefix("fuse.")
-                .is_some_and(|kind| ["sshfs", "glusterfs", "ceph", "s3fs"].contains(&kind))
+        const NETWORK_FUSE: [&str; 4] = ["fuse.sshfs", "fuse.glusterfs", "fuse.ceph", "fuse.s3fs"];
+        NETWORK.contains(&self.fs_type.as_str()) || NETWORK_FUSE.contains(&self.fs_type.as_str())
     }
 
     /// Returns whether the volume is in memory, so that a reboot loses its contents.
@@ -211,7 +208,7 @@ impl VolumeSpace {
 ///
 /// ext4 keeps some blocks for its own metadata and counts them as free. A full ext4 shows up to 16 MiB that no user can write to.
 fn free_for_root(path: &Path, free: u64, available: u64) -> u64 {
-    let is_ext4 = rustix::fs::statfs(path).is_ok_and(|stat| stat.f_type == 0xEF53);
+    let is_ext4 = rustix::fs::statfs(path).is_ok_and(|stat| u64::try_from(stat.f_type) == Ok(EXT_MAGIC));
     if !is_ext4 {
         return free;
     }
@@ -225,21 +222,25 @@ fn ext4_reserve(sys: &Path, numbers: &str) -> u64 {
     const MAX_DEFAULT: u64 = 4096;
     let read = || {
         let device = std::fs::read_link(sys.join("dev/block").join(numbers)).ok()?;
-        let folder = sys.join("fs/ext4").join(device.file_name()?);
-        let text = std::fs::read_to_string(folder.join("reserved_clusters")).ok()?;
-        text.trim().parse().ok()
+        read_number(&sys.join("fs/ext4").join(device.file_name()?).join("reserved_clusters"))
     };
     read().unwrap_or(MAX_DEFAULT)
 }
 
-/// Reads the size of a block device, in bytes.
-fn device_bytes(numbers: &str) -> Option<u64> {
-    let path = Path::new("/sys/dev/block").join(numbers).join("size");
-    let sectors: u64 = std::fs::read_to_string(path).ok()?.trim().parse().ok()?;
-    sectors.checked_mul(512)
+/// Reads a counter that ext4 keeps for the device with the kernel's name `device`.
+pub(super) fn ext4_counter(device: &str, name: &str) -> Option<u64> {
+    read_number(&Path::new("/sys/fs/ext4").join(device).join(name))
 }
 
-/// Reads whether a block device is rotational.
+fn read_number(path: &Path) -> Option<u64> {
+    std::fs::read_to_string(path).ok()?.trim().parse().ok()
+}
+
+/// Reads the size of a block device, in bytes.
+fn device_bytes(numbers: &str) -> Option<u64> {
+    read_number(&Path::new("/sys/dev/block").join(numbers).join("size"))?.checked_mul(512)
+}
+
 fn rotational(numbers: &str) -> Option<bool> {
     is_rotational(&Path::new("/sys/dev/block").join(numbers))
 }
@@ -403,10 +404,7 @@ pub(crate) fn ext_bytes(device: &Path, dir: &Path) -> Option<u64> {
 
 /// Returns the size that an ext superblock states.
 pub(crate) fn ext_bytes_in(block: &[u8]) -> Option<u64> {
-    let number = |at: usize, len: usize| {
-        let bytes = block.get(at..at + len)?.iter().rev();
-        Some(bytes.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))
-    };
+    let number = |at, len| little_endian(block, at, len);
     if number(0x38, 2)? != EXT_MAGIC {
         return None;
     }

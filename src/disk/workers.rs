@@ -29,6 +29,11 @@ pub(crate) fn cores() -> usize {
     *CORES.get_or_init(|| thread::available_parallelism().map_or(1, NonZeroUsize::get).min(MAX_CORES))
 }
 
+/// Gives the allocator's free pages back to the kernel. Call it after freeing much of what other threads allocated.
+pub(crate) fn release_free_memory() {
+    mimalloc::collect(true);
+}
+
 /// What this process has used so far.
 #[derive(Default)]
 struct Usage {

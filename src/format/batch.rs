@@ -48,11 +48,8 @@ pub enum FrameEnd {
     /// At most 17 bytes are left, or the declared batch extends past the end. Kafka silently treats this as the end of
     /// the log.
     EndOfLog,
-    /// The length field is below 14; Kafka throws `CorruptRecordException`.
-    TooSmall {
-        /// The value of the length field.
-        size: i32,
-    },
+    /// The length field has the value `size`, which is below 14; Kafka throws `CorruptRecordException`.
+    TooSmall { size: i32 },
 }
 
 /// Returns the extent of the batch at the start of `bytes`. `remaining` is the number of bytes up to the file's logical

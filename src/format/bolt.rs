@@ -10,6 +10,8 @@
 
 use std::collections::BTreeSet;
 
+use super::cursor::little_endian;
+
 const MAGIC: u64 = 0xED0C_DAED;
 /// The length of a page header, of an element and of a bucket.
 const UNIT: usize = 16;
@@ -34,9 +36,9 @@ impl<'a> BoltFile<'a> {
             let hash = (meta.get(..56)?.iter()).fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
                 (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)
             });
-            (number(meta, 0, 4)? == MAGIC && number(meta, 56, 8)? == hash).then_some(meta)
+            (little_endian(meta, 0, 4)? == MAGIC && little_endian(meta, 56, 8)? == hash).then_some(meta)
         });
-        let root = metas.max_by_key(|meta| number(meta, 48, 8))?.get(16..32)?;
+        let root = metas.max_by_key(|meta| little_endian(meta, 48, 8))?.get(16..32)?;
         Some(Self { bytes, page_size, root })
     }
 
@@ -71,16 +73,10 @@ impl<'a> BoltFile<'a> {
 
     /// Returns the value of `key` in `bucket`.
     pub(crate) fn get(&self, bucket: &'a [u8], key: &str) -> Option<&'a [u8]> {
-        let mut entries = self.entries(bucket)?.into_iter();
-        Some(entries.find(|entry| entry.0 == key.as_bytes())?.1)
+        self.entries(bucket)?.into_iter().find_map(|(name, value)| (name == key.as_bytes()).then_some(value))
     }
 }
 
-fn number(bytes: &[u8], at: usize, len: usize) -> Option<u64> {
-    let digits = bytes.get(at..at + len)?.iter().rev();
-    Some(digits.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))
-}
-
 fn size(bytes: &[u8], at: usize, len: usize) -> Option<usize> {
-    usize::try_from(number(bytes, at, len)?).ok()
+    usize::try_from(little_endian(bytes, at, len)?).ok()
 }

@@ -14,54 +14,24 @@ use crate::terms::printable::excerpt;
 /// How many characters of a line a message shows. A valid line has fewer than 300.
 pub(super) const MAX_QUOTED: usize = 300;
 
-/// The reason why Kafka cannot read a checkpoint file.
+/// The reason why Kafka cannot read a checkpoint file. A `number` is that of a line, counted from 1.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CheckpointError {
-    /// The bytes are not valid UTF-8.
     #[error("checkpoint is not UTF-8")]
     NotUtf8,
-    /// The version is not 0.
     #[error("checkpoint has version {version}, not 0")]
-    Version {
-        /// The version as stored.
-        version: i32,
-    },
+    Version { version: i32 },
     /// The version or the count is not a number, or an entry has the wrong number of fields.
     #[error("line {number} of checkpoint is malformed: {:?}", excerpt(line, MAX_QUOTED))]
-    MalformedLine {
-        /// The line number, counted from 1.
-        number: usize,
-        line: String,
-    },
-    /// The declared count differs from the number of entries.
+    MalformedLine { number: usize, line: String },
     #[error("checkpoint declares {expected} entries but has {found}")]
-    Count {
-        /// The count as stored.
-        expected: i32,
-        /// The number of entries in the file.
-        found: usize,
-    },
+    Count { expected: i32, found: usize },
     #[error("checkpoint declares {count} entries")]
-    NegativeCount {
-        /// The count as stored.
-        count: i32,
-    },
-    /// A field of an entry is not a number.
+    NegativeCount { count: i32 },
     #[error("{:?} in line {number} of checkpoint is not a number", excerpt(text, MAX_QUOTED))]
-    NotANumber {
-        /// The line number, counted from 1.
-        number: usize,
-        text: String,
-    },
-    /// A leader epoch or its start offset is negative.
+    NotANumber { number: usize, text: String },
     #[error("line {number} of checkpoint has the negative leader epoch {epoch} or start offset {start_offset}")]
-    NegativeEpoch {
-        /// The line number, counted from 1.
-        number: usize,
-        epoch: i32,
-        /// The start offset as stored.
-        start_offset: i64,
-    },
+    NegativeEpoch { number: usize, epoch: i32, start_offset: i64 },
 }
 
 /// The exception that Kafka throws, which decides what happens to the log dir.
@@ -102,9 +72,7 @@ impl CheckpointError {
                 format!("Expected [{expected}] entries in checkpoint file [{location}], but found only [{found}]")
             }
             Self::NegativeCount { count } => format!("Illegal Capacity: {count}"),
-            Self::NotANumber { text, .. } => {
-                format!("For input string: \"{}\"", excerpt(text, MAX_QUOTED))
-            }
+            Self::NotANumber { text, .. } => format!("For input string: \"{}\"", excerpt(text, MAX_QUOTED)),
             Self::NegativeEpoch { epoch, start_offset, .. } => format!(
                 "Received invalid partition leader epoch entry EpochEntry(epoch={epoch}, startOffset={start_offset})"
             ),

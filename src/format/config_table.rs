@@ -73,8 +73,7 @@ impl Release {
     /// Returns the release of `version`, or the nearest one that has a table.
     pub(crate) fn nearest(version: KafkaVersion) -> &'static Self {
         let [oldest, ..] = &RELEASES;
-        let found = RELEASES.iter().rfind(|release| release.version <= version);
-        found.unwrap_or(oldest)
+        RELEASES.iter().rfind(|release| release.version <= version).unwrap_or(oldest)
     }
 
     /// Returns every release, newest first.
@@ -88,8 +87,7 @@ impl Release {
         newest: KafkaVersion,
     ) -> impl DoubleEndedIterator<Item = &'static Self> {
         let range = Self::nearest(oldest.min(newest)).version..=Self::nearest(newest).version;
-        let all = RELEASES.iter();
-        all.filter(move |release| range.contains(&release.version))
+        RELEASES.iter().filter(move |release| range.contains(&release.version))
     }
 
     /// Returns whether this is release `major.minor` or a later one.
@@ -104,8 +102,7 @@ impl Release {
 
     /// Returns whether the release ships a plug-in class of this name.
     pub(crate) fn has_plugin(&self, class: &str) -> bool {
-        let mut lines = self.text.lines();
-        lines.any(|line| line.strip_suffix("\tplugin") == Some(class))
+        self.text.lines().any(|line| line.strip_suffix("\tplugin") == Some(class))
     }
 }
 

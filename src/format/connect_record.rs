@@ -21,7 +21,6 @@ pub struct SourcePosition {
     /// The alias of the source cluster.
     pub cluster: String,
     pub topic: String,
-    /// The partition number, counted from 0.
     pub partition: i32,
     /// The offset of the last record replicated; `None` where the position was removed.
     pub offset: Option<Offset>,
@@ -30,21 +29,13 @@ pub struct SourcePosition {
 impl SourcePosition {
     /// Parses a record of the offsets topic; `None` if it is not that of a source connector's partition.
     pub fn parse(key: &[u8], value: Option<&[u8]>) -> Option<Self> {
-        let Value::Array(parts) = serde_json::from_slice(key).ok()? else {
-            return None;
-        };
-        let [Value::String(connector), partition] = parts.as_slice() else {
-            return None;
-        };
-        let offset = match value {
-            None => None,
-            Some(value) => match serde_json::from_slice(value).ok()? {
-                Value::Null => None,
-                value => Some(Offset(value.get("offset")?.as_i64()?)),
-            },
+        let (connector, partition): (String, Value) = serde_json::from_slice(key).ok()?;
+        let offset = match serde_json::from_slice(value.unwrap_or(b"null")).ok()? {
+            Value::Null => None,
+            value => Some(Offset(value.get("offset")?.as_i64()?)),
         };
         Some(Self {
-            connector: connector.clone(),
+            connector,
             cluster: partition.get("cluster")?.as_str()?.to_owned(),
             topic: partition.get("topic")?.as_str()?.to_owned(),
             partition: i32::try_from(partition.get("partition")?.as_i64()?).ok()?,

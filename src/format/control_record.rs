@@ -23,17 +23,12 @@ use crate::terms::{Timestamp, limits};
 const KEY_LEN: usize = 4;
 const VALUE_LEN: usize = 6;
 
-/// The type of a control record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ControlType {
     Abort,
-    /// A transaction was committed.
     Commit,
-    /// A KRaft leader was elected.
     LeaderChange,
-    /// A KRaft snapshot begins.
     SnapshotHeader,
-    /// A KRaft snapshot ends.
     SnapshotFooter,
     /// The version of KRaft's own protocol.
     KRaftVersion,
@@ -43,7 +38,6 @@ pub enum ControlType {
 }
 
 impl ControlType {
-    /// Returns the type of `id`.
     pub fn from_id(id: i16) -> Self {
         match id {
             0 => Self::Abort,
@@ -126,32 +120,25 @@ pub enum ControlError {
     /// `InvalidRecordException`: it stops a recovery scan after this batch, and is fatal when producer state is
     /// rebuilt.
     #[error(transparent)]
-    Invalid(InvalidControl),
+    Invalid(#[from] InvalidControl),
     /// Any other exception. Kafka does not catch it, so startup fails.
     #[error(transparent)]
-    Fatal(FatalControl),
+    Fatal(#[from] FatalControl),
 }
 
 /// The defects that Kafka reports as `InvalidRecordException`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidControl {
-    /// The records cannot be decoded.
     #[error("control batch has no valid record")]
     Record(#[source] RecordError),
     #[error("key of control record has {length} bytes instead of 4")]
     ShortKey { length: usize },
     #[error("key of control record has version {version}")]
-    KeyVersion {
-        /// The version as stored.
-        version: i16,
-    },
+    KeyVersion { version: i16 },
     #[error("value of transaction marker has {length} bytes instead of 6")]
     ShortValue { length: usize },
     #[error("value of transaction marker has version {version}")]
-    ValueVersion {
-        /// The version as stored.
-        version: i16,
-    },
+    ValueVersion { version: i16 },
 }
 
 /// The defects that make Kafka's startup fail.
@@ -191,11 +178,9 @@ pub fn decode_end_txn_marker(batch_bytes: &[u8]) -> Result<Option<EndTransaction
     if header.records_count == 0 {
         return Ok(None);
     }
-    let plain = plain_records(&header, payload, limits::WHOLE_BATCH.len()).map_err(|error| {
-        ControlError::Fatal(match error {
-            RecordError::UnknownCodec(id) => FatalControl::UnknownCodec(id),
-            error => FatalControl::Decompress(error),
-        })
+    let plain = plain_records(&header, payload, limits::WHOLE_BATCH.len()).map_err(|error| match error {
+        RecordError::UnknownCodec(id) => FatalControl::UnknownCodec(id),
+        error => FatalControl::Decompress(error),
     })?;
     let is_plain = header.attributes.compression() == Ok(Compression::None);
     let mut records = Records::new(&header, &plain);
@@ -206,23 +191,22 @@ pub fn decode_end_txn_marker(batch_bytes: &[u8]) -> Result<Option<EndTransaction
     if !is_plain {
         // Kafka decodes every record of a compressed batch before it uses the first.
         for record in records {
-            record.map_err(|error| ControlError::Invalid(InvalidControl::Record(error)))?;
+            record.map_err(InvalidControl::Record)?;
         }
     }
     first.as_ref().map(decode_marker).transpose()
 }
 
 fn decode_marker(record: &Record<'_>) -> Result<EndTransactionMarker, ControlError> {
-    let key = record.key.ok_or(ControlError::Fatal(FatalControl::NullKey))?;
-    let control_type = ControlType::decode_key(key).map_err(ControlError::Invalid)?;
+    let key = record.key.ok_or(FatalControl::NullKey)?;
+    let control_type = ControlType::decode_key(key)?;
     if !matches!(control_type, ControlType::Abort | ControlType::Commit) {
         return Err(ControlError::Fatal(FatalControl::NotAMarker(control_type)));
     }
-    let value = record.value.ok_or(ControlError::Fatal(FatalControl::NullValue))?;
+    let value = record.value.ok_or(FatalControl::NullValue)?;
     let mut cursor = Cursor::new(value);
     let (Ok(version), Ok(coordinator_epoch)) = (cursor.i16(), cursor.i32()) else {
-        let length = value.len();
-        return Err(ControlError::Invalid(InvalidControl::ShortValue { length }));
+        return Err(ControlError::Invalid(InvalidControl::ShortValue { length: value.len() }));
     };
     if version < 0 {
         return Err(ControlError::Invalid(InvalidControl::ValueVersion { version }));

@@ -27,46 +27,22 @@ use crate::terms::Uuid;
 /// Every `position` counts from the first byte that the decoder was given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FormatError {
-    /// The input ends inside a field.
     #[error("the field at byte {position} needs {needed} bytes, but only {available} are left")]
-    Torn {
-        /// The size of the field in bytes.
-        needed: usize,
-        /// The number of bytes left in the input.
-        available: usize,
-        position: usize,
-    },
+    Torn { needed: usize, available: usize, position: usize },
     /// A variable-length integer does not end within its maximum length.
     #[error("variable-length integer at byte {position} is unterminated")]
     InvalidVarint { position: usize },
     /// A length or count is below what its field allows.
     #[error("invalid length {length} at byte {position}")]
-    InvalidLength {
-        /// The value as stored.
-        length: i64,
-        position: usize,
-    },
-    /// A string is not valid UTF-8.
+    InvalidLength { length: i64, position: usize },
     #[error("the string at byte {position} is not UTF-8")]
     InvalidUtf8 { position: usize },
-    /// A non-nullable field is null.
     #[error("unexpected null at byte {position}")]
     UnexpectedNull { position: usize },
-    /// A version that this decoder does not know.
     #[error("unknown version {version} at byte {position}")]
-    UnknownVersion {
-        /// The value as stored.
-        version: i32,
-        position: usize,
-    },
-    /// Bytes follow the last field.
+    UnknownVersion { version: i32, position: usize },
     #[error("{count} unexpected trailing bytes at byte {position}")]
-    TrailingBytes {
-        /// The number of extra bytes.
-        count: usize,
-        /// The position of the first extra byte.
-        position: usize,
-    },
+    TrailingBytes { count: usize, position: usize },
 }
 
 /// A read position in a byte slice. Each successful read advances it.
@@ -77,7 +53,6 @@ pub struct Cursor<'a> {
 }
 
 impl<'a> Cursor<'a> {
-    /// Creates a cursor at the start of `bytes`.
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { bytes, position: 0 }
     }
@@ -92,7 +67,6 @@ impl<'a> Cursor<'a> {
         self.bytes.len()
     }
 
-    /// Returns whether no byte is left.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
@@ -118,32 +92,26 @@ impl<'a> Cursor<'a> {
         Ok(*head)
     }
 
-    /// Reads an `i8`.
     pub(crate) fn i8(&mut self) -> Result<i8, FormatError> {
         self.array().map(i8::from_be_bytes)
     }
 
-    /// Reads a big-endian `i16`.
     pub(crate) fn i16(&mut self) -> Result<i16, FormatError> {
         self.array().map(i16::from_be_bytes)
     }
 
-    /// Reads a big-endian `u16`.
     pub(crate) fn u16(&mut self) -> Result<u16, FormatError> {
         self.array().map(u16::from_be_bytes)
     }
 
-    /// Reads a big-endian `i32`.
     pub(crate) fn i32(&mut self) -> Result<i32, FormatError> {
         self.array().map(i32::from_be_bytes)
     }
 
-    /// Reads a big-endian `u32`.
     pub(crate) fn u32(&mut self) -> Result<u32, FormatError> {
         self.array().map(u32::from_be_bytes)
     }
 
-    /// Reads a big-endian `i64`.
     pub(crate) fn i64(&mut self) -> Result<i64, FormatError> {
         self.array().map(i64::from_be_bytes)
     }
@@ -230,22 +198,14 @@ impl<'a> Cursor<'a> {
         Ok(version)
     }
 
-    /// Reads a string that may not be null.
     pub(crate) fn string(&mut self) -> Result<&'a str, FormatError> {
         let position = self.position();
         self.nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
-    /// Reads a string that may be null.
     pub(crate) fn nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
         let position = self.position();
-        let length = self.i16()?;
-        if length == -1 {
-            return Ok(None);
-        }
-        let length =
-            usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })?;
-        self.utf8(length).map(Some)
+        nullable_length(self.i16()?.into(), position)?.map(|length| self.utf8(length)).transpose()
     }
 
     /// Reads a length-prefixed byte array. Null yields an empty slice.
@@ -259,27 +219,16 @@ impl<'a> Cursor<'a> {
     /// Reads the length of bytes or the count of an array; `None` for null.
     pub(crate) fn plain_length(&mut self) -> Result<Option<usize>, FormatError> {
         let position = self.position();
-        let length = self.i32()?;
-        if length == -1 {
-            return Ok(None);
-        }
-        usize::try_from(length)
-            .map(Some)
-            .map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })
+        nullable_length(self.i32()?.into(), position)
     }
 
-    /// Reads a compact string that may not be null.
     pub(crate) fn compact_string(&mut self) -> Result<&'a str, FormatError> {
         let position = self.position();
         self.compact_nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
-    /// Reads a compact string that may be null.
     pub(crate) fn compact_nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
-        let Some(length) = self.compact_length()? else {
-            return Ok(None);
-        };
-        self.utf8(length).map(Some)
+        self.compact_length()?.map(|length| self.utf8(length)).transpose()
     }
 
     /// Reads a compact array that may not be null, of items of `N` bytes each.
@@ -311,7 +260,6 @@ impl<'a> Cursor<'a> {
         (0..count).map(|_| item(self)).collect()
     }
 
-    /// Reads a 16-byte id.
     pub(crate) fn uuid(&mut self) -> Result<Uuid, FormatError> {
         self.array().map(Uuid)
     }
@@ -353,12 +301,24 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// Appends an unsigned variable-length integer.
+/// Checks the length or count that is stored at `position`. −1 stands for null.
+fn nullable_length(length: i64, position: usize) -> Result<Option<usize>, FormatError> {
+    if length == -1 {
+        return Ok(None);
+    }
+    usize::try_from(length).map(Some).map_err(|_| FormatError::InvalidLength { length, position })
+}
+
+/// Returns the little-endian number in the `len` bytes from `at`, for the formats that are not Kafka's.
+pub(crate) fn little_endian(bytes: &[u8], at: usize, len: usize) -> Option<u64> {
+    let digits = bytes.get(at..at + len)?.iter().rev();
+    Some(digits.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))
+}
+
 pub(crate) fn put_unsigned_varint(out: &mut Vec<u8>, value: u32) {
     put_unsigned_varlong(out, u64::from(value));
 }
 
-/// Appends an unsigned variable-length integer.
 pub(crate) fn put_unsigned_varlong(out: &mut Vec<u8>, mut value: u64) {
     loop {
         let [.., low] = value.to_be_bytes();

@@ -17,13 +17,9 @@ use crate::terms::{KafkaVersion, LeaderEpoch, Offset, TopicPartition};
 pub(crate) const META_PROPERTIES: &str = "meta.properties";
 /// The file that a running broker locks. Its presence alone means nothing.
 pub(crate) const LOCK: &str = ".lock";
-/// The clean shutdown marker.
 pub(crate) const CLEAN_SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
-/// The offset checkpoint of recovery points.
 pub(crate) const RECOVERY_POINT_CHECKPOINT: &str = "recovery-point-offset-checkpoint";
-/// The offset checkpoint of log start offsets.
 pub(crate) const LOG_START_CHECKPOINT: &str = "log-start-offset-checkpoint";
-/// The offset checkpoint of high watermarks.
 pub(crate) const HIGH_WATERMARK_CHECKPOINT: &str = "replication-offset-checkpoint";
 /// The offset checkpoint of the cleaner's first dirty offsets.
 pub(crate) const CLEANER_CHECKPOINT: &str = "cleaner-offset-checkpoint";
@@ -42,7 +38,6 @@ pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
 /// The suffix of a file that the cleaner or a segment split has finished.
 pub(crate) const SWAP_SUFFIX: &str = ".swap";
-/// The leader epochs of the partition.
 pub(crate) const LEADER_EPOCH_CHECKPOINT: &str = "leader-epoch-checkpoint";
 /// The partition's topic id.
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
@@ -66,7 +61,6 @@ pub enum DirName {
     Delete(TopicPartition),
     /// `topic-partition.ID-stray`: not in the cluster metadata. The topic name may be truncated.
     Stray(TopicPartition),
-    /// The directory `remote-log-index-cache`.
     RemoteLogIndexCache,
     /// Any other name: startup fails.
     Invalid,
@@ -151,15 +145,10 @@ fn split_partition(name: &str) -> Option<TopicPartition> {
 /// The type of a file that is named after an offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FileKind {
-    /// The record batches (`.log`).
     Log,
-    /// The offset index (`.index`).
     Index,
-    /// The time index (`.timeindex`).
     TimeIndex,
-    /// The index of aborted transactions (`.txnindex`).
     TxnIndex,
-    /// The producer snapshot (`.snapshot`).
     Snapshot,
 }
 
@@ -198,28 +187,23 @@ pub enum PartitionFile {
     Segment {
         /// The base offset. For a snapshot, the first offset that it does not cover.
         offset: Offset,
-        /// The type that the extension indicates.
         kind: FileKind,
     },
     /// `….deleted`: Kafka deletes it before anything else, whatever the rest of the name is.
     Deleted,
     /// `….cleaned`: Kafka deletes it, and each `.swap` from its offset on.
     Cleaned {
-        /// The offset in the name.
         offset: Offset,
         /// The type, if the name has a known extension before the suffix.
         kind: Option<FileKind>,
     },
     /// `….swap`: Kafka drops the suffix, once it has deleted what a `.log.swap` replaces.
     Swap {
-        /// The offset in the name.
         offset: Offset,
         /// The type, if the name has a known extension before the suffix.
         kind: Option<FileKind>,
     },
-    /// The file `leader-epoch-checkpoint`.
     LeaderEpochCheckpoint,
-    /// The file `partition.metadata`.
     PartitionMetadata,
     /// A snapshot of KRaft's metadata: `OFFSET-EPOCH.checkpoint`.
     MetadataSnapshot {
@@ -232,7 +216,6 @@ pub enum PartitionFile {
     MetadataSnapshotDeleted,
     /// A snapshot of KRaft's metadata that was never finished.
     MetadataSnapshotPart,
-    /// The file `quorum-state`.
     QuorumState,
     /// A name that Kafka ignores, except as described at [`leading_offset`].
     Other,
@@ -287,16 +270,11 @@ impl PartitionFile {
             return Self::Deleted;
         }
         let offset = leading_offset(name);
-        let with_offset = |file: fn(Offset, Option<FileKind>) -> Self, kind| {
-            offset.map_or(Self::BadNumber, |offset| file(offset, kind))
-        };
         if let Some(name) = name.strip_suffix(CLEANED_SUFFIX) {
-            let kind = FileKind::of(name);
-            return with_offset(|offset, kind| Self::Cleaned { offset, kind }, kind);
+            return offset.map_or(Self::BadNumber, |offset| Self::Cleaned { offset, kind: FileKind::of(name) });
         }
         if let Some(name) = name.strip_suffix(SWAP_SUFFIX) {
-            let kind = FileKind::of(name);
-            return with_offset(|offset, kind| Self::Swap { offset, kind }, kind);
+            return offset.map_or(Self::BadNumber, |offset| Self::Swap { offset, kind: FileKind::of(name) });
         }
         if let Some(kind) = FileKind::of(name) {
             return offset.map_or(Self::BadNumber, |offset| Self::Segment { offset, kind });

@@ -29,28 +29,15 @@ const NEWEST: i16 = 4;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GroupRecordKey<'a> {
     /// The key of a committed offset.
-    Commit {
-        group: &'a str,
-        topic: &'a str,
-        /// The partition number, counted from 0.
-        partition: i32,
-    },
-    Classic {
-        group: &'a str,
-    },
+    Commit { group: &'a str, topic: &'a str, partition: i32 },
+    /// A group of the classic protocol.
+    Classic { group: &'a str },
     /// A group of the consumer protocol.
-    Consumer {
-        group: &'a str,
-    },
+    Consumer { group: &'a str },
     /// A member of a group of the consumer protocol.
-    Member {
-        group: &'a str,
-        member: &'a str,
-    },
+    Member { group: &'a str, member: &'a str },
     /// A key that krescue does not decode.
-    Other {
-        version: i16,
-    },
+    Other { version: i16 },
 }
 
 impl<'a> GroupRecordKey<'a> {
@@ -94,7 +81,6 @@ pub struct OffsetCommitValue<'a> {
 }
 
 impl<'a> OffsetCommitValue<'a> {
-    /// Decodes a value.
     pub fn decode(value: &'a [u8]) -> Result<Self, FormatError> {
         let mut cursor = Cursor::new(value);
         let version = cursor.version(NEWEST)?;
@@ -139,9 +125,9 @@ pub struct ClassicGroupValue<'a> {
 
 impl<'a> ClassicGroupValue<'a> {
     pub fn decode(value: &'a [u8]) -> Result<Self, FormatError> {
-        let mut reader = FlexibleReader { cursor: Cursor::new(value), flexible: false };
-        let version = reader.cursor.version(NEWEST)?;
-        reader.flexible = version >= FLEXIBLE;
+        let mut cursor = Cursor::new(value);
+        let version = cursor.version(NEWEST)?;
+        let mut reader = FlexibleReader { cursor, flexible: version >= FLEXIBLE };
         let protocol_type = reader.string()?.unwrap_or_default();
         let generation = reader.cursor.i32()?;
         // Protocol and leader.
@@ -149,10 +135,7 @@ impl<'a> ClassicGroupValue<'a> {
         reader.string()?;
         let current_state_timestamp =
             if version >= 2 { Some(reader.cursor.i64()?).filter(|at| *at >= 0) } else { None };
-        let mut members = vec![];
-        for _ in 0..reader.count()? {
-            members.push(member(&mut reader, version)?);
-        }
+        let members = (0..reader.count()?).map(|_| member(&mut reader, version)).collect::<Result<_, _>>()?;
         Ok(Self { protocol_type, generation, current_state_timestamp: current_state_timestamp.map(Timestamp), members })
     }
 }

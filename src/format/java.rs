@@ -54,18 +54,10 @@ pub(crate) fn is_whitespace(character: char) -> bool {
 ///
 /// White space at the start leaves an empty first part, at the end no part.
 pub(crate) fn split_whitespace(text: &str) -> Vec<&str> {
-    let mut parts = vec![];
-    let mut rest = text;
-    while let Some(end) = rest.find(is_whitespace) {
-        let (part, tail) = rest.split_at(end);
-        parts.push(part);
-        rest = tail.trim_start_matches(is_whitespace);
-    }
-    parts.push(rest);
-    if parts.len() > 1 {
-        while parts.last().is_some_and(|part| part.is_empty()) {
-            parts.pop();
-        }
+    let mut parts: Vec<_> = text.split(is_whitespace).filter(|part| !part.is_empty()).collect();
+    let has_empty_start = text.is_empty() || text.starts_with(is_whitespace) && !parts.is_empty();
+    if has_empty_start {
+        parts.insert(0, "");
     }
     parts
 }

@@ -9,7 +9,6 @@
 use crate::format::checkpoint::{self, CheckpointError, CheckpointLine};
 use crate::terms::{LeaderEpoch, Offset};
 
-/// A leader epoch and its start offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct EpochEntry {
     /// The leader epoch. Parsing rejects a negative one.

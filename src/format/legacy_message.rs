@@ -40,7 +40,6 @@ pub(crate) struct LegacyHeader {
     pub offset: Offset,
     /// The declared number of bytes after the size field, not yet validated.
     pub size: i32,
-    /// The stored checksum.
     pub crc: u32,
     /// The magic, below 2.
     pub magic: i8,
@@ -104,42 +103,25 @@ fn crc_matches(bytes: &[u8]) -> bool {
 /// The reason why a message or a wrapper cannot be read. Each of these makes Kafka's startup fail.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LegacyError {
-    /// The fields do not fit the bytes.
     #[error("message is malformed")]
     Structure(#[from] FormatError),
-    /// The codec id is unknown to Kafka.
     #[error("unknown codec {0}")]
     UnknownCodec(u8),
     /// A wrapper has a magic other than 0 or 1, or uses zstd, which requires magic 2.
     #[error("wrapper of magic {magic} and codec {codec} is not supported")]
-    Wrapper {
-        /// The magic (message format version) of the wrapper.
-        magic: i8,
-        codec: Compression,
-    },
-    /// A wrapper has no value.
+    Wrapper { magic: i8, codec: Compression },
     #[error("wrapper has no value")]
     NullValue,
-    /// A wrapper's value does not decompress.
     #[error(transparent)]
     Decompress(#[from] DecompressError),
     /// An inner message is below the minimum size.
     #[error("inner message has size {size}")]
-    InnerSize {
-        /// The value of its size field.
-        size: i32,
-    },
-    /// A wrapper holds no whole message.
+    InnerSize { size: i32 },
     #[error("wrapper contains no message")]
     NoInner,
     /// The offset of a magic 1 wrapper is less than the relative offset of its last inner message.
     #[error("wrapper has offset {wrapper}, its last message {inner}")]
-    WrapperOffset {
-        wrapper: Offset,
-        /// The relative offset of the last inner message.
-        inner: Offset,
-    },
-    /// An inner message is a wrapper itself.
+    WrapperOffset { wrapper: Offset, inner: Offset },
     #[error("inner message is compressed")]
     InnerCompressed,
 }
@@ -151,9 +133,7 @@ pub struct MessageRef<'a> {
     pub offset: Offset,
     /// The message's timestamp, or the wrapper's with `LogAppendTime`. It is −1 for magic 0.
     pub timestamp: Timestamp,
-    /// The key, or `None` for a null key.
     pub key: Option<&'a [u8]>,
-    /// The value, or `None` for a null value.
     pub value: Option<&'a [u8]>,
 }
 
@@ -195,9 +175,7 @@ impl<'a> MessageSet<'a> {
         let inner = self.base.into_iter().flat_map(move |base| {
             split(&self.plain).map(move |inner| {
                 let (inner, bytes) = inner?;
-                if inner.compression().map_err(LegacyError::UnknownCodec)? != Compression::None {
-                    return Err(LegacyError::InnerCompressed);
-                }
+                check_plain(&inner)?;
                 message(&inner, bytes, inner.offset.plus(base), Some(header))
             })
         });
@@ -215,19 +193,20 @@ pub fn base_offset(bytes: &[u8], cap: usize) -> Result<Offset, LegacyError> {
     let plain = unwrap(&header, codec, bytes, cap)?;
     let base = base_of(&header, &plain)?;
     let (first, _) = split(&plain).next().ok_or(LegacyError::NoInner)??;
-    match first.compression() {
-        Ok(Compression::None) => Ok(first.offset.plus(base)),
-        Ok(_) => Err(LegacyError::InnerCompressed),
-        Err(id) => Err(LegacyError::UnknownCodec(id)),
+    check_plain(&first)?;
+    Ok(first.offset.plus(base))
+}
+
+fn check_plain(inner: &LegacyHeader) -> Result<(), LegacyError> {
+    match inner.compression().map_err(LegacyError::UnknownCodec)? {
+        Compression::None => Ok(()),
+        _ => Err(LegacyError::InnerCompressed),
     }
 }
 
 fn decode_header(bytes: &[u8]) -> Result<LegacyHeader, LegacyError> {
-    LegacyHeader::decode(bytes).ok_or(LegacyError::Structure(FormatError::Torn {
-        needed: MIN_LEN,
-        available: bytes.len(),
-        position: 0,
-    }))
+    let torn = FormatError::Torn { needed: MIN_LEN, available: bytes.len(), position: 0 };
+    LegacyHeader::decode(bytes).ok_or(LegacyError::Structure(torn))
 }
 
 /// Returns the decompressed value of a wrapper.
@@ -237,10 +216,7 @@ fn unwrap(header: &LegacyHeader, codec: Compression, bytes: &[u8], cap: usize) -
         return Err(LegacyError::Wrapper { magic, codec });
     }
     let (_, value) = key_and_value(magic, bytes)?;
-    let lz4_header = match magic {
-        0 => Lz4Header::Unreliable,
-        _ => Lz4Header::Checked,
-    };
+    let lz4_header = if magic == 0 { Lz4Header::Unreliable } else { Lz4Header::Checked };
     let value = value.ok_or(LegacyError::NullValue)?;
     Ok(decompress(codec, lz4_header, value, cap)?)
 }
@@ -306,7 +282,6 @@ fn nullable_bytes<'a>(cursor: &mut Cursor<'a>) -> Result<Option<&'a [u8]>, Forma
 #[cfg(feature = "testing")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NewMessage<'a> {
-    /// The value of the offset field.
     pub offset: Offset,
     /// The format version, 0 or 1.
     pub magic: i8,
@@ -314,9 +289,7 @@ pub struct NewMessage<'a> {
     pub attributes: i8,
     /// The timestamp; magic 0 has no field for it.
     pub timestamp: Timestamp,
-    /// The key, or `None` for a null key.
     pub key: Option<&'a [u8]>,
-    /// The value, or `None` for a null value.
     pub value: Option<&'a [u8]>,
 }
 

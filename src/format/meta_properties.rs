@@ -45,7 +45,6 @@ pub struct MetaProperties {
 /// fails.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MetaPropertiesError {
-    /// The file is not a valid Java properties file.
     #[error(transparent)]
     Escape(#[from] MalformedEscape),
     /// The version is not 0 or 1.
@@ -54,14 +53,9 @@ pub enum MetaPropertiesError {
     /// A key that the version requires is missing.
     #[error("{0} is missing")]
     Missing(&'static str),
-    /// The node id is not a number.
+    /// The `key` is `node.id` or `broker.id`, depending on the version.
     #[error("{key} {value:?} is not a number")]
-    NodeId {
-        /// `node.id` or `broker.id`, depending on the version.
-        key: &'static str,
-        /// The value as stored.
-        value: String,
-    },
+    NodeId { key: &'static str, value: String },
     #[error("directory.id {0:?} is not 16 bytes of base64")]
     DirectoryId(String),
 }
@@ -82,19 +76,15 @@ impl MetaProperties {
             MetaPropertiesVersion::V1 => NODE_ID,
         };
         let node_id = match properties.get(key) {
-            Some(value) => Some(java::parse_i32(value).ok_or_else(|| {
-                let value = value.to_owned();
-                MetaPropertiesError::NodeId { key, value }
-            })?),
+            Some(text) => {
+                Some(java::parse_i32(text).ok_or_else(|| MetaPropertiesError::NodeId { key, value: text.to_owned() })?)
+            }
             None if version == MetaPropertiesVersion::V0 => None,
             None => return Err(MetaPropertiesError::Missing(key)),
         };
-        let directory_id = match properties.get(DIRECTORY_ID) {
-            Some(text) => {
-                Some(java::parse_uuid(text).ok_or_else(|| MetaPropertiesError::DirectoryId(text.to_owned()))?)
-            }
-            None => None,
-        };
+        let parse_id =
+            |text: &str| java::parse_uuid(text).ok_or_else(|| MetaPropertiesError::DirectoryId(text.to_owned()));
+        let directory_id = properties.get(DIRECTORY_ID).map(parse_id).transpose()?;
         let cluster_id = properties.get(CLUSTER_ID).map(str::to_owned);
         if version == MetaPropertiesVersion::V1 && cluster_id.is_none() {
             return Err(MetaPropertiesError::Missing(CLUSTER_ID));

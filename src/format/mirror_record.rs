@@ -27,7 +27,6 @@ const VERSION: i16 = 0;
 pub struct OffsetSync<'a> {
     /// The topic by its name on the source.
     pub topic: &'a str,
-    /// The partition number, counted from 0.
     pub partition: i32,
     /// The record's offset on the source.
     pub upstream: Offset,
@@ -49,7 +48,6 @@ impl<'a> OffsetSync<'a> {
         Ok((topic, partition, Some(sync)))
     }
 
-    /// Encodes key and value.
     #[cfg(feature = "testing")]
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut key = vec![];
@@ -67,7 +65,6 @@ pub struct MirrorCheckpoint<'a> {
     pub group: &'a str,
     /// The topic by its name on the target.
     pub topic: &'a str,
-    /// The partition number, counted from 0.
     pub partition: i32,
     /// The group's commit on the source.
     pub upstream: Offset,
@@ -105,7 +102,6 @@ impl<'a> MirrorCheckpoint<'a> {
         Ok(((group, topic, partition), Some(checkpoint)))
     }
 
-    /// Encodes key and value.
     #[cfg(feature = "testing")]
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut key = vec![];
@@ -144,7 +140,6 @@ impl<'a> MirrorHeartbeat<'a> {
         Ok(Some(Self { source, target, timestamp: Timestamp(cursor.i64()?) }))
     }
 
-    /// Encodes key and value.
     #[cfg(feature = "testing")]
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut key = vec![];

@@ -45,14 +45,12 @@ impl OffsetCheckpoint {
 
     /// Encodes the checkpoint in the order of its entries.
     pub fn encode(&self) -> Vec<u8> {
+        let entries = self.entries.iter();
         checkpoint::encode(
-            self.entries
-                .iter()
-                .map(|(partition, offset)| format!("{} {} {offset}", partition.topic, partition.partition)),
+            entries.map(|(partition, offset)| format!("{} {} {offset}", partition.topic, partition.partition)),
         )
     }
 
-    /// Returns the offset of `partition`.
     pub fn get(&self, partition: &TopicPartition) -> Option<Offset> {
         self.offsets.get(partition).copied()
     }

@@ -12,7 +12,6 @@
 pub(crate) const ENTRY_LEN: usize = 8;
 const _: () = assert!(ENTRY_LEN == 4 + 4);
 
-/// An entry of an offset index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct OffsetEntry {
     /// The last offset of a batch minus the segment's base offset.

@@ -20,15 +20,12 @@ pub struct PartitionMetadataFile {
     pub topic_id: Uuid,
 }
 
-/// The reason why Kafka cannot read the file, with the exception that it throws.
+/// The reason why Kafka cannot read the file, with the exception that it throws. Lines count from 1.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PartitionMetadataError {
     /// `NullPointerException`: a line is missing. Startup fails.
     #[error("partition.metadata has no line {number}")]
-    MissingLine {
-        /// The line number, counted from 1.
-        number: usize,
-    },
+    MissingLine { number: usize },
     /// `IllegalArgumentException`: the topic id is malformed. Startup fails.
     #[error("topic id {0:?} is not 16 bytes of base64")]
     TopicId(String),
@@ -37,11 +34,7 @@ pub enum PartitionMetadataError {
     NotUtf8,
     /// `IOException`: a line is not a name, `: ` and a value. The log dir goes offline.
     #[error("line {number} of partition.metadata is malformed: {:?}", excerpt(line, MAX_QUOTED))]
-    MalformedLine {
-        /// The line number, counted from 1.
-        number: usize,
-        line: String,
-    },
+    MalformedLine { number: usize, line: String },
     /// `IOException`: the version is negative. The log dir goes offline.
     #[error("partition.metadata has version {0}")]
     Version(i32),
@@ -89,27 +82,21 @@ impl PartitionMetadataFile {
 
 /// Returns the second of the two parts that the regular expression `:\s+` makes of `line`.
 fn value_of(line: &str) -> Option<&str> {
-    let mut parts = smallvec::SmallVec::<&str, 2>::new();
-    let mut start = 0;
-    let mut from = 0;
-    while let Some(colon) = line.get(from..)?.find(':').map(|at| from + at) {
-        from = colon + 1;
-        let tail = line.get(from..)?;
-        let trimmed = tail.trim_start_matches(java::is_whitespace);
-        if trimmed.len() < tail.len() {
-            parts.push(line.get(start..colon)?);
-            start = line.len() - trimmed.len();
-            from = start;
-        }
+    let (_, after_name) = split_at_colon(line)?;
+    let (value, mut rest) = split_at_colon(after_name).unwrap_or((after_name, ""));
+    // Java drops the empty parts at the end.
+    while let Some(("", later)) = split_at_colon(rest) {
+        rest = later;
     }
-    parts.push(line.get(start..)?);
-    while parts.len() > 1 && parts.last()?.is_empty() {
-        parts.pop();
-    }
-    match parts.as_slice() {
-        [_, value] => Some(value),
-        _ => None,
-    }
+    (!value.is_empty() && rest.is_empty()).then_some(value)
+}
+
+/// Splits `text` at the first match of `:\s+`.
+fn split_at_colon(text: &str) -> Option<(&str, &str)> {
+    text.match_indices(':').find_map(|(at, _)| {
+        let after = text.get(at + 1..)?.strip_prefix(java::is_whitespace)?;
+        Some((text.get(..at)?, after.trim_start_matches(java::is_whitespace)))
+    })
 }
 
 #[cfg(test)]

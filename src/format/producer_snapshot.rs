@@ -38,7 +38,6 @@ const _: () = assert!(ENTRY_LEN == 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct SnapshotEntry {
     pub producer_id: ProducerId,
-    /// The producer's current epoch.
     pub producer_epoch: ProducerEpoch,
     /// The sequence number of its last record, or −1 if there is none.
     pub last_sequence: i32,
@@ -57,30 +56,15 @@ pub struct SnapshotEntry {
 /// The causes of `CorruptSnapshotException`. Kafka logs a warning, deletes the file and uses an older snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// The version is not 1.
     #[error("snapshot has the unknown version {version}")]
-    UnknownVersion {
-        /// The version as stored.
-        version: i16,
-    },
-    /// The bytes do not fit the layout.
+    UnknownVersion { version: i16 },
     #[error("snapshot does not match its schema")]
     Schema(#[from] FormatError),
     /// The count is negative, or more than the bytes left.
     #[error("snapshot declares {count} entries in {available} bytes")]
-    Count {
-        /// The count as stored.
-        count: i32,
-        /// The number of bytes after the count.
-        available: usize,
-    },
-    /// The stored checksum does not match the computed one.
+    Count { count: i32, available: usize },
     #[error("snapshot is corrupt: stored CRC is {stored:#010x}, computed {computed:#010x}")]
-    Crc {
-        /// The checksum in the header.
-        stored: u32,
-        computed: u32,
-    },
+    Crc { stored: u32, computed: u32 },
 }
 
 impl SnapshotError {
@@ -88,9 +72,7 @@ impl SnapshotError {
     pub(crate) fn kafka_text(&self) -> String {
         const SCHEMA: &str = "Snapshot failed schema validation: ";
         match self {
-            Self::UnknownVersion { version } => {
-                format!("{SCHEMA}Snapshot contained an unknown file version {version}")
-            }
+            Self::UnknownVersion { version } => format!("{SCHEMA}Snapshot contained an unknown file version {version}"),
             Self::Schema(_) => format!("{SCHEMA}null"),
             Self::Count { count, .. } if *count < 0 => {
                 format!("{SCHEMA}non-nullable field producerEntries was serialized as null")

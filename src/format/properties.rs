@@ -12,8 +12,6 @@
 //!
 //! The `java-properties` crate does not read as Java does: it decodes Windows-1252 and refuses an escaped surrogate pair.
 
-use std::fmt::Write as _;
-
 /// A property and where it was set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Property {
@@ -43,7 +41,7 @@ pub struct MalformedEscape {
 impl Properties {
     pub fn parse(bytes: &[u8]) -> Result<Self, MalformedEscape> {
         let mut entries = vec![];
-        let mut reader = LineReader::new(bytes);
+        let mut reader = LineReader { bytes: bytes.iter().copied().peekable(), line: 1, was_pair: false };
         while let Some((line, text)) = reader.next_line() {
             let (key, value) = split(&text);
             let convert = |part| unescape(part).ok_or(MalformedEscape { line });
@@ -52,15 +50,13 @@ impl Properties {
         Ok(Self { entries })
     }
 
-    /// Returns the value of `key`.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.property(key).map(|property| property.value.as_str())
     }
 
     /// Returns the property `key`, as it was last set.
     pub(crate) fn property(&self, key: &str) -> Option<&Property> {
-        let mut latest_first = self.entries.iter().rev();
-        latest_first.find(|property| property.key == key)
+        self.entries.iter().rfind(|property| property.key == key)
     }
 
     /// Encodes the properties as `Properties.store` writes them to a UTF-8 writer, after the lines `#` and `#date`.
@@ -91,11 +87,7 @@ struct LineReader<'a> {
     was_pair: bool,
 }
 
-impl<'a> LineReader<'a> {
-    fn new(bytes: &'a [u8]) -> Self {
-        Self { bytes: bytes.iter().copied().peekable(), line: 1, was_pair: false }
-    }
-
+impl LineReader<'_> {
     /// Reads a byte; `\r\n` is read as `\n`.
     fn next_byte(&mut self) -> Option<u8> {
         let byte = self.bytes.next()?;
@@ -217,9 +209,7 @@ fn escape(text: &str, is_key: bool, out: &mut String) {
             '\n' => out.push_str("\\n"),
             '\r' => out.push_str("\\r"),
             '\x0c' => out.push_str("\\f"),
-            '\\' | '=' | ':' | '#' | '!' => {
-                let _ = write!(out, "\\{character}");
-            }
+            '\\' | '=' | ':' | '#' | '!' => out.extend(['\\', character]),
             _ => out.push(character),
         }
     }

@@ -21,21 +21,18 @@ pub fn parse_size(text: &str) -> Result<u64, String> {
 
 /// Returns `bytes` with a binary unit and about three digits: `823 B`, `31.2 GiB`.
 pub fn size_text(bytes: u64) -> String {
-    const UNITS: [&str; 7] = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
-    let mut unit = 0_usize;
-    let mut whole = bytes;
-    let mut rest = 0_u64;
-    while whole >= 1024 && unit + 1 < UNITS.len() {
-        rest = whole % 1024;
-        whole /= 1024;
-        unit += 1;
+    const UNITS: [&str; 6] = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+    if bytes < 1024 {
+        return format!("{bytes} B");
     }
-    let name = UNITS.get(unit).copied().unwrap_or("B");
-    match (unit, whole) {
-        (0, _) => format!("{whole} {name}"),
-        (_, 0..10) => format!("{whole}.{:02} {name}", rest * 100 / 1024),
-        (_, 10..100) => format!("{whole}.{} {name}", rest * 10 / 1024),
-        _ => format!("{whole} {name}"),
+    let unit = bytes.ilog(1024) - 1;
+    let name = UNITS.get(unit as usize).copied().unwrap_or_default();
+    let in_smaller_unit = bytes >> (10 * unit);
+    let rest = in_smaller_unit % 1024;
+    match in_smaller_unit / 1024 {
+        whole @ 0..10 => format!("{whole}.{:02} {name}", rest * 100 / 1024),
+        whole @ 10..100 => format!("{whole}.{} {name}", rest * 10 / 1024),
+        whole => format!("{whole} {name}"),
     }
 }
 
@@ -113,7 +110,6 @@ fn fraction_of(unit: u64, digits: &str) -> Option<u64> {
     u64::try_from(u128::from(unit) * u128::from(value) / scale).ok()
 }
 
-/// Returns how many bytes a unit has.
 fn unit_bytes(unit: &str) -> Option<u64> {
     Some(match unit.to_ascii_lowercase().as_str() {
         "" | "b" | "byte" | "bytes" => 1,

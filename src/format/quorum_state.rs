@@ -66,16 +66,12 @@ impl QuorumState {
         if !value.is_object() {
             return Err(QuorumStateError::NotAnObject);
         }
-        let data_version = value.get("data_version").and_then(Value::as_i64);
-        let data_version = match data_version {
+        let data_version = match value.get("data_version").and_then(Value::as_i64) {
             Some(0) => 0,
             Some(1) => 1,
             other => return Err(QuorumStateError::DataVersion(other)),
         };
-        let voted_directory_id = match data_version {
-            0 => None,
-            _ => Some(uuid(&value, "votedDirectoryId")?),
-        };
+        let voted_directory_id = if data_version == 0 { None } else { Some(uuid(&value, "votedDirectoryId")?) };
         let state = Self {
             data_version,
             leader_id: i32_field(&value, "leaderId")?,
@@ -93,11 +89,8 @@ impl QuorumState {
 }
 
 fn i32_field(value: &Value, name: &'static str) -> Result<i32, QuorumStateError> {
-    value
-        .get(name)
-        .and_then(Value::as_i64)
-        .and_then(|number| number.try_into().ok())
-        .ok_or(QuorumStateError::Field(name))
+    let number = value.get(name).and_then(Value::as_i64);
+    number.and_then(|number| number.try_into().ok()).ok_or(QuorumStateError::Field(name))
 }
 
 fn uuid(value: &Value, name: &'static str) -> Result<Uuid, QuorumStateError> {

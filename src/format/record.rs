@@ -19,75 +19,32 @@ use crate::format::cursor::{Cursor, FormatError, put_varint, put_varlong};
 use crate::format::record_batch::{BatchHeader, TimestampType, increment_sequence};
 use crate::terms::{Offset, Timestamp};
 
-/// The reason why a batch's records cannot be decoded.
+/// The reason why a batch's records cannot be decoded. An `index` counts the records of the batch from 0, and an
+/// `available` the bytes after the record's length field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// The codec id is unknown to Kafka.
     #[error("unknown codec {0}")]
     UnknownCodec(u8),
-    /// The payload does not decompress.
     #[error(transparent)]
     Decompress(#[from] DecompressError),
-    /// The batch declares a negative number of records.
     #[error("record count {count} is negative")]
-    NegativeCount {
-        /// The count as stored.
-        count: i32,
-    },
-    /// The variable-length integer of a record's length does not end.
+    NegativeCount { count: i32 },
     #[error("length of record {index} is unterminated")]
-    EndlessLength {
-        /// The index of the record in its batch, counted from 0.
-        index: i32,
-    },
-    /// The input ends inside the record's length field.
+    EndlessLength { index: i32 },
     #[error("length of record {index} is incomplete")]
-    TornLength {
-        /// The index of the record in its batch, counted from 0.
-        index: i32,
-    },
-    /// A record is longer than what is left.
+    TornLength { index: i32 },
     #[error("record {index} declares {length} bytes but only {available} are left")]
-    PastEnd {
-        /// The index of the record in its batch, counted from 0.
-        index: i32,
-        /// Its length as stored.
-        length: i32,
-        /// The number of bytes after the length field.
-        available: usize,
-    },
-    /// The fields of a record do not fit its bytes.
+    PastEnd { index: i32, length: i32, available: usize },
+    /// The positions in `source` count from the end of the record's length field.
     #[error("record {index} is malformed")]
-    Structure {
-        /// The index of the record in its batch, counted from 0.
-        index: i32,
-        /// The decoding error. Its positions count from the end of the record's length field.
-        source: FormatError,
-    },
+    Structure { index: i32, source: FormatError },
     /// A record declares more headers than its bytes can hold.
     #[error("record {index} declares {count} headers")]
-    HeaderCount {
-        /// The index of the record in its batch, counted from 0.
-        index: i32,
-        /// The count as stored.
-        count: i32,
-    },
-    /// The fields of a record do not add up to its declared length.
+    HeaderCount { index: i32, count: i32 },
     #[error("record {index} declares {length} bytes but has {read}")]
-    Length {
-        /// The index of the record in its batch, counted from 0.
-        index: i32,
-        /// Its length as stored.
-        length: i32,
-        /// Bytes that its fields took.
-        read: usize,
-    },
-    /// Bytes follow the last record.
+    Length { index: i32, length: i32, read: usize },
     #[error("{count} bytes follow the last record")]
-    TrailingBytes {
-        /// The number of extra bytes.
-        count: usize,
-    },
+    TrailingBytes { count: usize },
 }
 
 /// A record, borrowed from the decompressed payload of its batch.
@@ -100,7 +57,6 @@ pub struct Record<'a> {
     pub timestamp: Timestamp,
     /// The record's sequence number, or −1 if there is none.
     pub sequence: i32,
-    /// The key, or `None` for a null key.
     pub key: Option<&'a [u8]>,
     /// The value; `None` is a tombstone in a compacted topic.
     pub value: Option<&'a [u8]>,
@@ -109,7 +65,6 @@ pub struct Record<'a> {
 }
 
 impl<'a> Record<'a> {
-    /// Returns how many headers the record has.
     pub fn header_count(&self) -> usize {
         self.header_count
     }
@@ -268,9 +223,7 @@ pub struct NewRecord<'a> {
     pub timestamp_delta: i64,
     /// The offset minus the batch's base offset.
     pub offset_delta: i32,
-    /// The key, or `None` for a null key.
     pub key: Option<&'a [u8]>,
-    /// The value, or `None` for a null value.
     pub value: Option<&'a [u8]>,
     /// The key and the nullable value of each header.
     pub headers: &'a [(&'a [u8], Option<&'a [u8]>)],

@@ -57,19 +57,16 @@ impl Attributes {
         Compression::from_id(low & 0x07)
     }
 
-    /// Returns whether the producer or the broker set the timestamps.
     #[inline]
     pub(crate) fn timestamp_type(self) -> TimestampType {
         if self.0 & Self::TIMESTAMP_TYPE == 0 { TimestampType::CreateTime } else { TimestampType::LogAppendTime }
     }
 
-    /// Returns whether the batch belongs to a transaction.
     #[inline]
     pub(crate) fn is_transactional(self) -> bool {
         self.0 & Self::TRANSACTIONAL != 0
     }
 
-    /// Returns whether the records are control records.
     #[inline]
     pub(crate) fn is_control(self) -> bool {
         self.0 & Self::CONTROL != 0
@@ -81,7 +78,6 @@ impl Attributes {
         self.0 & Self::DELETE_HORIZON != 0
     }
 
-    /// Returns the attributes with `codec`.
     #[must_use]
     pub(crate) fn with_compression(self, codec: Compression) -> Self {
         Self(self.0 & !0x07 | i16::from(codec.id()))
@@ -91,19 +87,16 @@ impl Attributes {
         Self(self.0 & !Self::DELETE_HORIZON)
     }
 
-    /// Returns the attributes with the bit for transactions set.
     #[must_use]
     pub fn transactional(self) -> Self {
         Self(self.0 | Self::TRANSACTIONAL)
     }
 
-    /// Returns the attributes with the bit for control records set.
     #[must_use]
     pub fn control(self) -> Self {
         Self(self.0 | Self::CONTROL)
     }
 
-    /// Returns the attributes with the timestamp type `LogAppendTime`.
     #[cfg(feature = "testing")]
     #[must_use]
     pub fn log_append_time(self) -> Self {
@@ -121,9 +114,7 @@ pub struct BatchHeader {
     pub partition_leader_epoch: LeaderEpoch,
     /// The magic; Kafka reads 2 to 127 alike.
     pub magic: i8,
-    /// The stored checksum.
     pub crc: u32,
-    /// Codec and flags.
     pub attributes: Attributes,
     /// The last offset minus the base offset.
     pub last_offset_delta: i32,
@@ -242,40 +233,24 @@ pub(crate) fn increment_sequence(sequence: i32, increment: i32) -> i32 {
 /// Returns whether the stored checksum of a complete batch matches its bytes. It is false for fewer than 61 bytes.
 #[inline]
 pub fn crc_matches(bytes: &[u8]) -> bool {
-    checksums(bytes).is_some_and(|(stored, computed)| stored == computed)
+    let stored = bytes.first_chunk::<HEADER_LEN>().and_then(|header| header.get(CRC_OFFSET..)?.first_chunk());
+    stored.is_some_and(|stored| u32::from_be_bytes(*stored) == computed_crc(bytes))
 }
 
 #[inline]
-fn checksums(bytes: &[u8]) -> Option<(u32, u32)> {
-    let header: &[u8; HEADER_LEN] = bytes.first_chunk()?;
-    let stored = header.get(CRC_OFFSET..CHECKED_FROM)?.first_chunk()?;
-    Some((u32::from_be_bytes(*stored), crc32c(bytes.get(CHECKED_FROM..)?)))
+fn computed_crc(batch: &[u8]) -> u32 {
+    crc32c(batch.get(CHECKED_FROM..).unwrap_or_default())
 }
 
-/// The reason why bytes are not a valid batch of magic 2.
+/// The reason why bytes are not a valid batch of magic 2. All sizes are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
-    /// The bytes end before the batch does.
     #[error("batch is incomplete: {available} of {needed} bytes")]
-    Torn {
-        /// The size of the batch in bytes.
-        needed: u64,
-        /// The number of bytes in the input.
-        available: usize,
-    },
-    /// The batch is shorter than its header.
+    Torn { needed: u64, available: usize },
     #[error("batch of {size} bytes is shorter than its header of 61")]
-    TooSmall {
-        /// Bytes of the batch by its length field.
-        size: i64,
-    },
-    /// The stored checksum does not match the computed one.
+    TooSmall { size: i64 },
     #[error("stored CRC is {stored:#010x}, computed {computed:#010x}")]
-    Crc {
-        /// The checksum in the header.
-        stored: u32,
-        computed: u32,
-    },
+    Crc { stored: u32, computed: u32 },
 }
 
 /// A complete batch whose checksum has not been verified.
@@ -307,11 +282,11 @@ impl<'a> UncheckedBatch<'a> {
 
     /// Returns the batch if its stored checksum equals the computed one.
     pub fn check_crc(self) -> Result<Batch<'a>, BatchError> {
-        match checksums(self.bytes) {
-            Some((stored, computed)) if stored == computed => Ok(Batch { bytes: self.bytes, header: self.header }),
-            Some((stored, computed)) => Err(BatchError::Crc { stored, computed }),
-            None => Err(BatchError::Torn { needed: HEADER_LEN as u64, available: self.bytes.len() }),
+        let computed = computed_crc(self.bytes);
+        if computed != self.header.crc {
+            return Err(BatchError::Crc { stored: self.header.crc, computed });
         }
+        Ok(Batch { bytes: self.bytes, header: self.header })
     }
 }
 
@@ -348,7 +323,7 @@ pub fn encode_batch(header: &BatchHeader, records: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(HEADER_LEN + records.len());
     bytes.extend(header.encode());
     bytes.extend(records);
-    header.crc = crc32c(bytes.get(CHECKED_FROM..).unwrap_or_default());
+    header.crc = computed_crc(&bytes);
     for (to, from) in bytes.iter_mut().zip(header.encode()) {
         *to = from;
     }

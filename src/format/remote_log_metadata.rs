@@ -16,7 +16,6 @@ use super::cursor::{Cursor, FormatError};
 use super::leader_epoch_checkpoint::EpochEntry;
 use crate::terms::{LeaderEpoch, Offset, Order, Uuid};
 
-/// The name of the topic.
 pub(crate) const REMOTE_METADATA_TOPIC: &str = "__remote_log_metadata";
 
 /// A partition, named by its topic id and its number.
@@ -112,6 +111,7 @@ fn state(cursor: &mut Cursor<'_>) -> Result<RemoteState, FormatError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::testing::hex;
 
     /// The first two records that a Kafka 3.9.1 broker wrote for a partition.
     const STARTED: &str = "01000007636c69636b73c9e9e0fc2cae5d202506e0c1a4c77d490000000000af0bc93d32a3484ba6de9f8aedd40e2600\
@@ -119,24 +119,19 @@ mod tests {
     const FINISHED: &str = "01010007636c69636b73c9e9e0fc2cae5d202506e0c1a4c77d490000000000af0bc93d32a3484ba6de9f8aedd40e2600\
         00000001000001a2b0db9265000100";
 
-    fn bytes(hex: &str) -> Vec<u8> {
-        let byte = |pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap();
-        hex.as_bytes().chunks(2).map(byte).collect()
-    }
-
     #[test]
     fn a_copy_is_started_and_finished() {
-        let (partition, started) = decode(&bytes(STARTED)).unwrap();
+        let (partition, started) = decode(&hex(STARTED)).unwrap();
         let RemoteEvent::Added(id, segment, RemoteState::Copying) = started else { panic!("{started:?}") };
         assert_eq!((segment.base_offset.0, segment.next_offset.0), (0, 100));
         assert_eq!(segment.epochs.len(), 1);
         let finished = RemoteEvent::Changed(id, RemoteState::Copied);
-        assert_eq!(decode(&bytes(FINISHED)), Ok((partition, finished)));
+        assert_eq!(decode(&hex(FINISHED)), Ok((partition, finished)));
     }
 
     #[test]
     fn a_short_record_or_a_newer_version_is_an_error() {
-        let mut record = bytes(STARTED);
+        let mut record = hex(STARTED);
         for len in 0..record.len() {
             assert!(decode(&record[..len]).is_err(), "{len}");
         }

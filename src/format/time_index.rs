@@ -13,7 +13,6 @@ use crate::terms::Timestamp;
 pub(crate) const ENTRY_LEN: usize = 12;
 const _: () = assert!(ENTRY_LEN == 8 + 4);
 
-/// An entry of a time index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct TimeEntry {
     /// The largest timestamp of the segment up to this entry.

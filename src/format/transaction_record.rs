@@ -70,7 +70,7 @@ impl<'a> TransactionValue<'a> {
     /// Decodes a value; `None` if it is malformed, or has an unknown version or state.
     pub(crate) fn decode(value: &'a [u8]) -> Option<Self> {
         let mut cursor = Cursor::new(value);
-        let flexible = cursor.i16().ok().filter(|version| matches!(version, 0 | 1))? == 1;
+        let flexible = cursor.version(1).ok()? == 1;
         let mut from = FlexibleReader { cursor, flexible };
         Some(Self {
             producer_id: from.cursor.i64().ok()?,
@@ -142,8 +142,8 @@ mod tests {
     fn a_producer_has_its_transactional_id() {
         let key = b"\0\0\0\x02ab";
         let value = b"\0\x01\0\0\0\0\0\0\x0f\xa1\0\0";
-        let told = transactional_id(key, Some(value)).unwrap();
-        assert_eq!(told, Some(("ab", Some(ProducerId(4001)))));
+        let decoded = transactional_id(key, Some(value)).unwrap();
+        assert_eq!(decoded, Some(("ab", Some(ProducerId(4001)))));
         assert_eq!(transactional_id(key, None).unwrap(), Some(("ab", None)));
         assert_eq!(transactional_id(b"\0\x01\0\0", None).unwrap(), None);
         assert!(transactional_id(b"\0\0\0\x09ab", None).is_err());

@@ -18,13 +18,10 @@ pub const ENTRY_LEN: usize = 34;
 pub(crate) const VERSION: i16 = 0;
 const _: () = assert!(ENTRY_LEN == 2 + 4 * 8);
 
-/// An aborted transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct AbortedTxn {
-    /// The version as stored.
     pub version: i16,
     pub producer_id: ProducerId,
-    /// The transaction's first offset.
     pub first_offset: Offset,
     /// The offset of the ABORT marker.
     pub last_offset: Offset,

@@ -1,8 +1,7 @@
 //! Finds the position at which a segment is truncated (`LogSegment.truncateTo`).
 
-use super::header_walk::{HeaderWalk, Parsed, WalkCursor, feed_headers, last_offset};
+use super::header_walk::{Halt, HeaderWalk, WalkCursor, last_offset};
 use super::offset_search::OffsetSearch;
-use super::parser::{Feed, SegmentParser};
 use crate::format::batch::Frame;
 use crate::format::legacy_message::{LegacyHeader, MIN_LEN};
 use crate::format::record_batch::BatchHeader;
@@ -65,7 +64,7 @@ impl CutSearch {
         }
     }
 
-    /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
+    /// Returns the result. Call this once `feed` has returned `Feed::Done`.
     pub fn finish(mut self) -> CutFound {
         if let Some(last) = self.pending.take() {
             // Kafka reads nothing after the match, except that 4.1 and later read the next batch.
@@ -114,17 +113,21 @@ impl CutSearch {
 }
 
 impl HeaderWalk for CutSearch {
-    fn cursor(&mut self) -> &mut WalkCursor {
+    fn cursor(&self) -> &WalkCursor {
+        &self.cursor
+    }
+
+    fn cursor_mut(&mut self) -> &mut WalkCursor {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
         let position = self.cursor.position;
         let last_offset = last_offset(frame, header);
         let (base_offset, records, timestamp) = if let Some(header) = header {
             (header.base_offset, u64::try_from(header.records_count).unwrap_or(0), header.max_timestamp)
         } else {
-            let legacy = LegacyHeader::decode(rest).ok_or(Parsed::Want(MIN_LEN as u64))?;
+            let legacy = LegacyHeader::decode(rest).ok_or(Halt::Want(MIN_LEN as u64))?;
             // A compressed message hides its base offset. If offsets ascend, its last offset gives the same result.
             (last_offset, 1, legacy.timestamp)
         };
@@ -135,15 +138,5 @@ impl HeaderWalk for CutSearch {
 
     fn on_fatal(&mut self, cause: String) {
         self.found.fatal = Some(cause);
-    }
-}
-
-impl SegmentParser for CutSearch {
-    fn position(&self) -> Position {
-        Position(self.cursor.position)
-    }
-
-    fn feed(&mut self, window: &[u8]) -> Feed {
-        feed_headers(self, window)
     }
 }

@@ -23,34 +23,34 @@ pub struct WalkedEnd {
     pub fatal: Option<String>,
 }
 
-/// The result of parsing the bytes at a walk's position.
-pub(super) enum Parsed {
-    Batch { frame: Frame, header: Option<BatchHeader> },
+/// The reason why a walk cannot go on in its window.
+pub(super) enum Halt {
+    /// It needs this many bytes from its position.
     Want(u64),
-    End,
+    /// Kafka would fail with this error.
     Fatal(String),
 }
 
-/// Parses the batch header at `position`, where `window` starts.
-pub(super) fn parse_at(window: &[u8], position: u64, len: u64) -> Parsed {
+/// Parses the batch at `position`, where `window` starts; `None` at the end of the batches. Only magic 2 has a header.
+pub(super) fn parse_at(window: &[u8], position: u64, len: u64) -> Result<Option<(Frame, Option<BatchHeader>)>, Halt> {
     let remaining = len.saturating_sub(position);
     if remaining > HEADER_UP_TO_MAGIC as u64 && window.len() < HEADER_UP_TO_MAGIC {
-        return Parsed::Want(remaining.min(HEADER_LEN as u64));
+        return Err(Halt::Want(remaining.min(HEADER_LEN as u64)));
     }
     match frame(window, remaining) {
-        Err(FrameEnd::EndOfLog) => Parsed::End,
+        Err(FrameEnd::EndOfLog) => Ok(None),
         Err(FrameEnd::TooSmall { size }) => {
-            Parsed::Fatal(format!("the batch at byte {position} has size {size}, below the minimum of 14"))
+            Err(Halt::Fatal(format!("the batch at byte {position} has size {size}, below the minimum of 14")))
         }
-        Ok(frame) if frame.is_legacy() => Parsed::Batch { frame, header: None },
+        Ok(frame) if frame.is_legacy() => Ok(Some((frame, None))),
         // Kafka reads a full header even if the batch declares a shorter length.
-        Ok(frame) if remaining < HEADER_LEN as u64 => Parsed::Fatal(format!(
+        Ok(frame) if remaining < HEADER_LEN as u64 => Err(Halt::Fatal(format!(
             "the file ends inside the header of a batch of {} bytes at byte {position}",
             frame.size
-        )),
+        ))),
         Ok(frame) => match BatchHeader::decode(window) {
-            Some(header) => Parsed::Batch { frame, header: Some(header) },
-            None => Parsed::Want(HEADER_LEN as u64),
+            None => Err(Halt::Want(HEADER_LEN as u64)),
+            header => Ok(Some((frame, header))),
         },
     }
 }
@@ -73,11 +73,12 @@ impl WalkCursor {
 /// A visitor for the batch headers of a segment.
 pub(super) trait HeaderWalk {
     /// Returns the walk's position. It advances by the size of each accepted batch.
-    fn cursor(&mut self) -> &mut WalkCursor;
+    fn cursor(&self) -> &WalkCursor;
 
-    /// Visits the batch at the start of `rest`. An error requests more bytes, or gives the error that Kafka would fail
-    /// with.
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed>;
+    fn cursor_mut(&mut self) -> &mut WalkCursor;
+
+    /// Visits the batch at the start of `rest`.
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt>;
 
     /// Returns `true` to end the walk early.
     fn is_done(&self) -> bool {
@@ -85,7 +86,7 @@ pub(super) trait HeaderWalk {
     }
 
     /// Handles the end of the batches.
-    fn at_end(&mut self) -> Result<(), Parsed> {
+    fn at_end(&mut self) -> Result<(), Halt> {
         Ok(())
     }
 
@@ -94,41 +95,42 @@ pub(super) trait HeaderWalk {
     fn on_fatal(&mut self, _cause: String) {}
 }
 
-/// Shows `walk` each batch header in `window`, which starts at its position, until it ends or needs more bytes.
-pub(super) fn feed_headers(walk: &mut impl HeaderWalk, window: &[u8]) -> Feed {
-    let start = walk.cursor().position;
-    if window.len() < walk.cursor().wanted {
-        return Feed::Done;
+impl<W: HeaderWalk> SegmentParser for W {
+    fn position(&self) -> Position {
+        Position(self.cursor().position)
     }
+
+    fn feed(&mut self, window: &[u8]) -> Feed {
+        if window.len() < self.cursor().wanted {
+            return Feed::Done;
+        }
+        match visit_headers(self, window) {
+            Ok(()) => {}
+            Err(Halt::Fatal(cause)) => self.on_fatal(cause),
+            Err(Halt::Want(needed)) => {
+                let needed = usize::try_from(needed).unwrap_or(usize::MAX);
+                self.cursor_mut().wanted = needed;
+                return Feed::More { needed };
+            }
+        }
+        Feed::Done
+    }
+}
+
+/// Shows `walk` each batch header in `window`, which starts at its position, until it ends or needs more bytes.
+fn visit_headers(walk: &mut impl HeaderWalk, window: &[u8]) -> Result<(), Halt> {
+    let start = walk.cursor().position;
     while !walk.is_done() {
         let WalkCursor { position, len, .. } = *walk.cursor();
         let at = usize::try_from(position - start).unwrap_or(usize::MAX);
         let rest = window.get(at..).unwrap_or_default();
-        let mut here = match parse_at(rest, position, len) {
-            Parsed::Batch { frame, header } => match walk.on_batch(&frame, header.as_ref(), rest) {
-                Ok(()) => {
-                    walk.cursor().position += frame.size;
-                    continue;
-                }
-                Err(other) => other,
-            },
-            other => other,
+        let Some((frame, header)) = parse_at(rest, position, len)? else {
+            return walk.at_end();
         };
-        if matches!(here, Parsed::End) {
-            here = walk.at_end().err().unwrap_or(Parsed::End);
-        }
-        match here {
-            Parsed::Want(needed) => {
-                let needed = usize::try_from(needed).unwrap_or(usize::MAX);
-                walk.cursor().wanted = needed;
-                return Feed::More { needed };
-            }
-            Parsed::Fatal(cause) => walk.on_fatal(cause),
-            Parsed::Batch { .. } | Parsed::End => {}
-        }
-        break;
+        walk.on_batch(&frame, header.as_ref(), rest)?;
+        walk.cursor_mut().position += frame.size;
     }
-    Feed::Done
+    Ok(())
 }
 
 /// Returns a batch's last offset, whatever its magic.
@@ -137,8 +139,8 @@ pub(super) fn last_offset(frame: &Frame, header: Option<&BatchHeader>) -> Offset
 }
 
 /// Returns the batch at the start of `rest`, or a request for its bytes.
-pub(super) fn whole_batch<'a>(frame: &Frame, rest: &'a [u8]) -> Result<&'a [u8], Parsed> {
-    usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(Parsed::Want(frame.size))
+pub(super) fn whole_batch<'a>(frame: &Frame, rest: &'a [u8]) -> Result<&'a [u8], Halt> {
+    usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(Halt::Want(frame.size))
 }
 
 /// How far a [`NextOffsetWalk`] goes.
@@ -182,11 +184,15 @@ impl NextOffsetWalk {
 }
 
 impl HeaderWalk for NextOffsetWalk {
-    fn cursor(&mut self) -> &mut WalkCursor {
+    fn cursor(&self) -> &WalkCursor {
+        &self.cursor
+    }
+
+    fn cursor_mut(&mut self) -> &mut WalkCursor {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
         let last = last_offset(frame, header);
         let position = self.cursor.position;
         if !self.found {
@@ -203,16 +209,6 @@ impl HeaderWalk for NextOffsetWalk {
 
     fn on_fatal(&mut self, cause: String) {
         self.walked.fatal = Some(cause);
-    }
-}
-
-impl SegmentParser for NextOffsetWalk {
-    fn position(&self) -> Position {
-        Position(self.cursor.position)
-    }
-
-    fn feed(&mut self, window: &[u8]) -> Feed {
-        feed_headers(self, window)
     }
 }
 
@@ -265,11 +261,15 @@ impl TimeWalk {
 }
 
 impl HeaderWalk for TimeWalk {
-    fn cursor(&mut self) -> &mut WalkCursor {
+    fn cursor(&self) -> &WalkCursor {
+        &self.cursor
+    }
+
+    fn cursor_mut(&mut self) -> &mut WalkCursor {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
         let timestamp = match header {
             Some(header) => header.max_timestamp,
             None => LegacyHeader::decode(rest).map_or(Timestamp::NONE, |header| header.timestamp),
@@ -285,16 +285,6 @@ impl HeaderWalk for TimeWalk {
 
     fn is_done(&self) -> bool {
         self.batches_left == 0
-    }
-}
-
-impl SegmentParser for TimeWalk {
-    fn position(&self) -> Position {
-        Position(self.cursor.position)
-    }
-
-    fn feed(&mut self, window: &[u8]) -> Feed {
-        feed_headers(self, window)
     }
 }
 
@@ -327,11 +317,15 @@ struct TransactionWalk<'a> {
 }
 
 impl HeaderWalk for TransactionWalk<'_> {
-    fn cursor(&mut self) -> &mut WalkCursor {
+    fn cursor(&self) -> &WalkCursor {
+        &self.cursor
+    }
+
+    fn cursor_mut(&mut self) -> &mut WalkCursor {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, _: &Frame, header: Option<&BatchHeader>, _: &[u8]) -> Result<(), Parsed> {
+    fn on_batch(&mut self, _: &Frame, header: Option<&BatchHeader>, _: &[u8]) -> Result<(), Halt> {
         let open = &mut *self.open;
         let Some(header) = header.filter(|header| header.attributes.is_transactional()) else {
             return Ok(());
@@ -352,16 +346,6 @@ impl HeaderWalk for TransactionWalk<'_> {
 
     fn is_done(&self) -> bool {
         self.open.is_settled()
-    }
-}
-
-impl SegmentParser for TransactionWalk<'_> {
-    fn position(&self) -> Position {
-        Position(self.cursor.position)
-    }
-
-    fn feed(&mut self, window: &[u8]) -> Feed {
-        feed_headers(self, window)
     }
 }
 

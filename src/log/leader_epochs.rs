@@ -86,8 +86,7 @@ impl LeaderEpochs {
         if self.latest() == Some(epoch) {
             return Some(log_end);
         }
-        let higher = self.entries.iter().find(|entry| entry.epoch > epoch);
-        higher.map(|entry| entry.start_offset)
+        self.entries.iter().find(|entry| entry.epoch > epoch).map(|entry| entry.start_offset)
     }
 
     /// Removes all entries (`clearAndFlush`).

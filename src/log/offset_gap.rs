@@ -137,9 +137,9 @@ mod tests {
         let mut search = GapSearch::default();
         assert_eq!(search.findings(), []);
         search.unread = 2;
-        let [told] = search.findings().try_into().unwrap();
-        assert!(told.text.starts_with("the ends of 2 segments were not read"));
-        assert_eq!(told.severity, Severity::Routine);
+        let [finding] = search.findings().try_into().unwrap();
+        assert!(finding.text.starts_with("the ends of 2 segments were not read"));
+        assert_eq!(finding.severity, Severity::Routine);
     }
 
     #[test]

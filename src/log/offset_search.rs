@@ -5,10 +5,9 @@
 
 use std::cmp::Ordering;
 
-use super::header_walk::{Parsed, whole_batch};
+use super::header_walk::{Halt, whole_batch};
 use crate::format::batch::Frame;
-use crate::format::compression::Compression;
-use crate::format::legacy_message::{LegacyHeader, base_offset};
+use crate::format::legacy_message::base_offset;
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::time_index::{self, TimeEntry};
 use crate::format::txn_index;
@@ -30,7 +29,6 @@ pub enum OffsetSearch {
 }
 
 impl OffsetSearch {
-    /// Returns the algorithm of `version`.
     pub fn of(version: KafkaVersion) -> Self {
         if version >= KafkaVersion::new(4, 1, 0) {
             Self::BaseOffset
@@ -72,7 +70,7 @@ impl OffsetFinder {
         frame: &Frame,
         last_offset: Offset,
         bytes: &[u8],
-    ) -> Result<Option<u64>, Parsed> {
+    ) -> Result<Option<u64>, Halt> {
         if self.search != OffsetSearch::BaseOffset && last_offset < self.target {
             return Ok(None);
         }
@@ -97,27 +95,19 @@ impl OffsetFinder {
 }
 
 /// Returns a batch's base offset, decompressing a message of magic 0 or 1 if necessary.
-pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, Parsed> {
+pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, Halt> {
     if !frame.is_legacy() {
         return Ok(frame.offset);
     }
     if frame.size > limits::WHOLE_BATCH.bytes() {
-        return Err(Parsed::Fatal(format!(
+        return Err(Halt::Fatal(format!(
             "a message of {} bytes at position {position} exceeds the limit of {}",
             frame.size,
             limits::WHOLE_BATCH
         )));
     }
-    let message = whole_batch(frame, bytes)?;
-    let plain =
-        LegacyHeader::decode(message).is_some_and(|header| matches!(header.compression(), Ok(Compression::None)));
-    if plain {
-        return Ok(frame.offset);
-    }
-    base_offset(message, limits::DECOMPRESSED_BATCH.len()).map_err(|error| {
-        Parsed::Fatal(format!(
-            "a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"
-        ))
+    base_offset(whole_batch(frame, bytes)?, limits::DECOMPRESSED_BATCH.len()).map_err(|error| {
+        Halt::Fatal(format!("a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"))
     })
 }
 

@@ -69,7 +69,6 @@ impl DataRun {
     }
 }
 
-/// A transaction marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionMarker {
     pub producer_id: ProducerId,

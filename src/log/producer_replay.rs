@@ -1,11 +1,10 @@
 //! Rereads a segment's producer events without verifying checksums (`UnifiedLog.rebuildProducerState`).
 
-use super::header_walk::{Parsed, last_offset, parse_at, whole_batch};
+use super::header_walk::{Halt, last_offset, parse_at, whole_batch};
 use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch};
 use super::parser::{Feed, SegmentParser};
 use super::producer_events::{ProducerEvent, ProducerEvents};
 use crate::format::batch::Frame;
-use crate::format::control_record::ControlError;
 use crate::format::record_batch::BatchHeader;
 use crate::terms::{Position, limits};
 
@@ -69,23 +68,31 @@ impl ProducerReplay {
         ReplayedEvents { events: self.events.finish().unwrap_or_default().0, fatal: self.fatal }
     }
 
-    /// Processes one batch. An error requests more bytes, or gives the error that Kafka would fail with.
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
-        let (ReplayPhase::End(finder) | ReplayPhase::Begin(finder)) = &mut self.phase else {
-            self.gather(frame, header, rest)?;
-            self.position += frame.size;
-            return Ok(());
+    /// Processes the batch at the start of `rest`, or the end of the batches.
+    fn step(&mut self, rest: &[u8]) -> Result<(), Halt> {
+        let batch = parse_at(rest, self.position, self.len)?;
+        let finder = match &mut self.phase {
+            ReplayPhase::End(finder) | ReplayPhase::Begin(finder) => Some(finder),
+            ReplayPhase::Events | ReplayPhase::Done => None,
         };
-        let last = last_offset(frame, header);
-        if let Some(position) = finder.on_batch(self.position, frame, last, rest)? {
-            return self.found(Some(position));
+        let Some((frame, header)) = batch else {
+            let last = finder.and_then(|finder| finder.at_end());
+            return self.found(last);
+        };
+        if let Some(finder) = finder {
+            let found = finder.on_batch(self.position, &frame, last_offset(&frame, header.as_ref()), rest)?;
+            if found.is_some() {
+                return self.found(found);
+            }
+        } else {
+            self.gather(&frame, header.as_ref(), rest)?;
         }
         self.position += frame.size;
         Ok(())
     }
 
     /// Finishes the current search and moves to the next phase.
-    fn found(&mut self, position: Option<u64>) -> Result<(), Parsed> {
+    fn found(&mut self, position: Option<u64>) -> Result<(), Halt> {
         match self.phase {
             ReplayPhase::End(_) => {
                 self.end = position.unwrap_or(self.len);
@@ -96,7 +103,7 @@ impl ProducerReplay {
                 // If no batch contains the offset, the range is empty.
                 let begin = position.unwrap_or(self.end);
                 if begin > self.end {
-                    return Err(Parsed::Fatal(format!(
+                    return Err(Halt::Fatal(format!(
                         "the batch at offset {} is at byte {begin}, past the end of the range \
                          read ({})",
                         self.from.offset, self.end
@@ -111,14 +118,14 @@ impl ProducerReplay {
         Ok(())
     }
 
-    fn gather(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
+    fn gather(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
         let Some(header) = header.filter(|header| header.producer_id.is_some()) else {
             return Ok(());
         };
         let mut bytes: &[u8] = &[];
         if header.attributes.is_control() {
             if frame.size > limits::WHOLE_BATCH.bytes() {
-                return Err(Parsed::Fatal(format!(
+                return Err(Halt::Fatal(format!(
                     "a control batch of {} bytes at byte {} exceeds the limit of {}",
                     frame.size,
                     self.position,
@@ -127,13 +134,8 @@ impl ProducerReplay {
             }
             bytes = whole_batch(frame, rest)?;
         }
-        self.events.on_batch(header, bytes).map_err(|error| {
-            let cause = match error {
-                ControlError::Invalid(cause) => cause.to_string(),
-                ControlError::Fatal(cause) => cause.to_string(),
-            };
-            Parsed::Fatal(format!("{cause} (control batch at byte {})", self.position))
-        })
+        let fatal = |error| Halt::Fatal(format!("{error} (control batch at byte {})", self.position));
+        self.events.on_batch(header, bytes).map_err(fatal)
     }
 }
 
@@ -154,32 +156,17 @@ impl SegmentParser for ProducerReplay {
                 self.wanted = 0;
                 return Feed::More { needed: 0 };
             };
-            let mut here = parse_at(rest, self.position, self.len);
-            if let Parsed::Batch { frame, header } = &here {
-                match self.on_batch(frame, header.as_ref(), rest) {
-                    Ok(()) => continue,
-                    Err(other) => here = other,
-                }
-            }
-            if matches!(here, Parsed::End) {
-                let last = match &self.phase {
-                    ReplayPhase::End(finder) | ReplayPhase::Begin(finder) => finder.at_end(),
-                    ReplayPhase::Events | ReplayPhase::Done => None,
-                };
-                match self.found(last) {
-                    Ok(()) => continue,
-                    Err(other) => here = other,
-                }
-            }
-            match here {
-                Parsed::Want(needed) => {
+            match self.step(rest) {
+                Ok(()) => {}
+                Err(Halt::Want(needed)) => {
                     self.wanted = usize::try_from(needed).unwrap_or(usize::MAX);
                     return Feed::More { needed: self.wanted };
                 }
-                Parsed::Fatal(cause) => self.fatal = Some(cause),
-                Parsed::Batch { .. } | Parsed::End => {}
+                Err(Halt::Fatal(cause)) => {
+                    self.fatal = Some(cause);
+                    self.phase = ReplayPhase::Done;
+                }
             }
-            self.phase = ReplayPhase::Done;
         }
         Feed::Done
     }

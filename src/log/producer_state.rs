@@ -52,11 +52,6 @@ impl ProducerEntry {
         self.coordinator_epoch = updated.coordinator_epoch;
         self.txn_first_offset = updated.txn_first_offset;
     }
-
-    /// Returns the copy that an append works on, which has no last batch.
-    fn for_append(&self) -> Self {
-        Self { last_batch: None, ..*self }
-    }
 }
 
 /// A transaction that a marker ended.
@@ -146,8 +141,7 @@ impl ProducerState {
     /// Returns the first offset of the oldest open or completed transaction. Completed ones count because no high
     /// watermark has confirmed them at startup (`ProducerStateManager.firstUnstableOffset`).
     pub(crate) fn first_unstable_offset(&self) -> Option<Offset> {
-        let open = self.first_undecided_offset();
-        open.into_iter().chain(self.first_completed).min()
+        self.first_undecided_offset().into_iter().chain(self.first_completed).min()
     }
 
     /// Returns the first offset of the oldest open transaction.
@@ -159,8 +153,7 @@ impl ProducerState {
     /// The error is what Kafka would fail with, such as non-transactional data inside an open transaction.
     pub(crate) fn apply(&mut self, event: &ProducerEvent, aborted: &mut Vec<AbortedTxn>) -> Result<(), String> {
         let id = event.producer_id();
-        let known = self.producers.get(id.0).copied();
-        let mut updated = known.unwrap_or(ProducerEntry::NEW).for_append();
+        let mut updated = self.entry_for_append(id);
         let mut started = Vec::new();
         let completed = append(&mut updated, event, &mut started)?;
         self.merge(id, &updated);
@@ -201,8 +194,7 @@ impl ProducerState {
         for event in events {
             let id = event.producer_id();
             if updates.get(id.0).is_none() {
-                let known = self.producers.get(id.0).copied();
-                updates.insert(id.0, (known.unwrap_or(ProducerEntry::NEW).for_append(), Vec::new()));
+                updates.insert(id.0, (self.entry_for_append(id), Vec::new()));
             }
             if let Some((updated, started)) = updates.get_mut(id.0) {
                 completed.extend(append(updated, event, started)?);
@@ -213,6 +205,11 @@ impl ProducerState {
             self.open_txns.extend(started.iter().map(|offset| (*offset, ProducerId(id))));
         }
         completed.iter().try_for_each(|txn| self.complete(txn))
+    }
+
+    /// Returns the copy that an append works on, which has no last batch.
+    fn entry_for_append(&self, id: ProducerId) -> ProducerEntry {
+        self.producers.get(id.0).map_or(ProducerEntry::NEW, |known| ProducerEntry { last_batch: None, ..*known })
     }
 
     fn merge(&mut self, id: ProducerId, updated: &ProducerEntry) {

@@ -86,7 +86,7 @@ impl SegmentScanner {
         !self.producers.overflowed
     }
 
-    /// Notes that the present state is saved. The returned mark tells `increment_since` where the new entries begin.
+    /// Notes that the present state is saved. The returned mark shows `increment_since` where the new entries begin.
     pub(crate) fn mark(&mut self) -> SavedMark {
         self.producers.mark_saved();
         SavedMark {
@@ -103,10 +103,8 @@ impl SegmentScanner {
     pub(crate) fn increment_since(&self, mark: &SavedMark) -> Vec<u8> {
         let mut out = Vec::new();
         self.put_whole(&mut out);
-        let offsets = &self.index.offset_entries;
-        let times = &self.index.time_entries;
-        put_entries::<OFFSET_WORDS>(offsets, mark.offset_bytes, &mut out);
-        put_entries::<TIME_WORDS>(times, mark.time_bytes, &mut out);
+        put_entries::<OFFSET_WORDS>(&self.index.offset_entries, mark.offset_bytes, &mut out);
+        put_entries::<TIME_WORDS>(&self.index.time_entries, mark.time_bytes, &mut out);
         put_from(&self.epochs, mark.epochs, &mut out);
         put_from(&self.signs.before_epochs, mark.epochs, &mut out);
         self.producers.unsaved(mark.next_offset).put(&mut out);
@@ -210,10 +208,10 @@ impl SegmentScanner {
             (position, self.base_offset.plus(entry.relative_offset.into()))
         });
         let last = entries.clone().next_back();
-        index.last_offset == last.map(|entry| entry.1)
-            && index.last_indexed_position == last.map_or(0, |entry| entry.0)
+        index.last_offset == last.map(|(_, offset)| offset)
+            && index.last_indexed_position == last.map_or(0, |(position, _)| position)
             && entries.clone().is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1)
-            && entries.all(|entry| entry.0 < self.position && self.has_scanned(entry.1))
+            && entries.all(|(position, offset)| position < self.position && self.has_scanned(offset))
     }
 
     fn has_consistent_time_index(&self) -> bool {
@@ -225,7 +223,7 @@ impl SegmentScanner {
         index.last_time == last
             && index.largest() >= last
             && all.clone().is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1)
-            && all.all(|entry| self.has_scanned(entry.1))
+            && all.all(|(_, offset)| self.has_scanned(offset))
     }
 
     fn has_consistent_epochs(&self) -> bool {

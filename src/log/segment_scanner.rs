@@ -123,7 +123,7 @@ impl SegmentScanner {
     pub fn finish(mut self) -> SegmentScan {
         let index_fault = self.index.take_fault();
         let largest_timestamp = self.index.largest();
-        let (stop, indexes) = match self.stop {
+        let (stop, (offset_index, time_index)) = match self.stop {
             // Kafka throws an exception here, before it writes the final time index entry.
             ScanStop::Fatal { .. } | ScanStop::OffsetOverflow { .. } => (self.stop, self.index.into_entries()),
             stop => match self.index.finish() {
@@ -144,8 +144,8 @@ impl SegmentScanner {
             batches: self.batches,
             records: self.records,
             largest_timestamp,
-            offset_index: RebuiltIndex::Bytes(indexes.0),
-            time_index: RebuiltIndex::Bytes(indexes.1),
+            offset_index: RebuiltIndex::Bytes(offset_index),
+            time_index: RebuiltIndex::Bytes(time_index),
             index_fault,
             epochs: self.epochs,
             producers,
@@ -192,7 +192,7 @@ impl SegmentScanner {
                 }
             };
             if frame.is_legacy() {
-                match self.whole(rest, frame.size, limits::WHOLE_BATCH.bytes()) {
+                match self.whole(rest, frame.size) {
                     Ok(message) => self.on_legacy(&frame, message),
                     Err(feed) => return feed,
                 }
@@ -242,7 +242,7 @@ impl SegmentScanner {
             self.phase = ScannerPhase::Open(OpenBatch { header, crc: 0, left: frame.size });
             return Err(None);
         }
-        let batch = self.whole(rest, frame.size, limits::WHOLE_BATCH.bytes())?;
+        let batch = self.whole(rest, frame.size)?;
         let computed = crc32c(covered(batch));
         self.on_batch(&header, computed, frame.size, batch);
         Ok(())
@@ -250,12 +250,10 @@ impl SegmentScanner {
 
     /// Returns the first `size` bytes of `rest`, or a request for them.
     #[inline]
-    fn whole<'a>(&mut self, rest: &'a [u8], size: u64, limit: u64) -> Result<&'a [u8], Option<Feed>> {
+    fn whole<'a>(&mut self, rest: &'a [u8], size: u64) -> Result<&'a [u8], Option<Feed>> {
+        let limit = limits::WHOLE_BATCH.bytes();
         if size > limit {
-            let cause = format!(
-                "a batch of {size} bytes must be read in one piece but exceeds the limit of \
-                 {limit}"
-            );
+            let cause = format!("a batch of {size} bytes must be read in one piece but exceeds the limit of {limit}");
             self.end(ScanStop::Fatal { cause });
             return Err(None);
         }
@@ -290,18 +288,14 @@ impl SegmentScanner {
             self.epochs.push(EpochEntry { epoch, start_offset: header.base_offset });
         }
         self.accept(size, last_offset, u64::try_from(header.records_count).unwrap_or(0));
-        if header.producer_id.is_some() {
-            match self.producers.on_batch(header, bytes) {
-                Ok(()) => {}
-                Err(ControlError::Invalid(cause)) => {
-                    self.end(ScanStop::ControlInvalid { cause: cause.to_string() });
-                    return;
-                }
-                Err(ControlError::Fatal(cause)) => {
-                    self.end(ScanStop::Fatal { cause: cause.to_string() });
-                    return;
-                }
-            }
+        if header.producer_id.is_some()
+            && let Err(error) = self.producers.on_batch(header, bytes)
+        {
+            self.end(match error {
+                ControlError::Invalid(cause) => ScanStop::ControlInvalid { cause: cause.to_string() },
+                ControlError::Fatal(cause) => ScanStop::Fatal { cause: cause.to_string() },
+            });
+            return;
         }
         self.producer_end = Some(last_offset.plus(1));
     }
@@ -331,13 +325,8 @@ impl SegmentScanner {
     /// Notes a batch that does not begin where the previous one ended. Kafka accepts it, so the scan continues.
     #[cold]
     fn on_jump(&mut self, stored: Offset, span: i64, size: u64) {
-        self.signs.order.on_jump(OffsetJump {
-            position: self.position,
-            size,
-            expected: self.next_offset,
-            stored,
-            span,
-        });
+        let jump = OffsetJump { position: self.position, size, expected: self.next_offset, stored, span };
+        self.signs.order.on_jump(jump);
     }
 
     /// Checks a batch's last offset and indexes it. Returns `false` if the scan ends here.
@@ -349,17 +338,13 @@ impl SegmentScanner {
             self.end(ScanStop::OffsetOverflow { last_offset });
             return false;
         }
-        match self.index.on_batch(self.position, last_offset, max_timestamp) {
-            Ok(()) => true,
-            Err(IndexError::OffsetsGoBack) => {
-                self.end(ScanStop::OffsetsGoBack { last_offset });
-                false
-            }
-            Err(IndexError::Full(cause)) => {
-                self.end(ScanStop::Fatal { cause });
-                false
-            }
-        }
+        let stop = match self.index.on_batch(self.position, last_offset, max_timestamp) {
+            Ok(()) => return true,
+            Err(IndexError::OffsetsGoBack) => ScanStop::OffsetsGoBack { last_offset },
+            Err(IndexError::Full(cause)) => ScanStop::Fatal { cause },
+        };
+        self.end(stop);
+        false
     }
 
     #[inline]
@@ -519,12 +504,6 @@ pub(crate) struct TailSearch {
     ranges: Vec<BadRange>,
 }
 
-enum CandidateBatch {
-    None,
-    TooLarge,
-    Batch { size: u64, header: BatchHeader },
-}
-
 impl TailSearch {
     pub(crate) fn new(base_offset: Offset, start: Position, len: u64) -> Self {
         let bytes = len.saturating_sub(start.0);
@@ -563,14 +542,12 @@ impl TailSearch {
         BadRange { position: self.valid_end, len: end - self.valid_end, after: self.next_offset, before }
     }
 
-    /// Checks whether `bytes` could start a batch. The batch at `start` was already rejected and is no candidate.
-    fn candidate(&self, bytes: &[u8]) -> CandidateBatch {
+    /// Returns the header at the start of `bytes` if it is plausible. The batch at `start` was already rejected.
+    fn candidate(&self, bytes: &[u8]) -> Option<BatchHeader> {
         if self.position == self.start {
-            return CandidateBatch::None;
+            return None;
         }
-        let Some(header) = BatchHeader::decode(bytes) else {
-            return CandidateBatch::None;
-        };
+        let header = BatchHeader::decode(bytes)?;
         let size = header.size();
         let relative = header.base_offset.0.wrapping_sub(self.base_offset.0);
         let plausible = size >= HEADER_LEN as u64
@@ -580,11 +557,7 @@ impl TailSearch {
             && (0..=i64::from(header.last_offset_delta) + 1).contains(&i64::from(header.records_count))
             && (0..=0x7f).contains(&header.attributes.0)
             && header.partition_leader_epoch.0 >= -1;
-        match plausible {
-            false => CandidateBatch::None,
-            true if size > limits::BATCH_AFTER_DAMAGE.bytes() => CandidateBatch::TooLarge,
-            true => CandidateBatch::Batch { size, header },
-        }
+        plausible.then_some(header)
     }
 
     /// Returns how many bytes can be skipped before the next position with a matching magic byte.
@@ -651,7 +624,9 @@ impl SegmentParser for TailSearch {
                 continue;
             }
             match self.candidate(rest) {
-                CandidateBatch::Batch { size, header } => {
+                Some(header) if header.size() > limits::BATCH_AFTER_DAMAGE.bytes() => self.report.gave_up = true,
+                Some(header) => {
+                    let size = header.size();
                     let Some(batch) = usize::try_from(size).ok().and_then(|size| rest.get(..size)) else {
                         return self.want(size);
                     };
@@ -667,8 +642,7 @@ impl SegmentParser for TailSearch {
                     }
                     self.budget -= size;
                 }
-                CandidateBatch::TooLarge => self.report.gave_up = true,
-                CandidateBatch::None => {}
+                None => {}
             }
             rest = self.pass(rest, 1);
         }

@@ -1,13 +1,13 @@
 //! Where a segment whose offsets span more than 2^31 is split (`LocalLog.splitOverflowedSegment`).
 
-use super::header_walk::{HeaderWalk, Parsed, WalkCursor, feed_headers, last_offset};
+use super::header_walk::{Halt, HeaderWalk, WalkCursor, last_offset};
 use super::index_builder::{IndexBuilder, IndexError};
 use super::offset_search::base_of;
-use super::parser::{Feed, SegmentLimits, SegmentParser};
+use super::parser::SegmentLimits;
 use crate::format::batch::Frame;
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::BatchHeader;
-use crate::terms::{KafkaVersion, Offset, Position};
+use crate::terms::{KafkaVersion, Offset};
 
 /// Bytes that Kafka copies at once, unless a batch has more.
 const CHUNK: u64 = 1 << 20;
@@ -22,7 +22,6 @@ pub enum SplitIndexing {
 }
 
 impl SplitIndexing {
-    /// Returns the behavior of `version`.
     pub fn of(version: KafkaVersion) -> Self {
         let in_3_9 = version >= KafkaVersion::new(3, 9, 1) && version < KafkaVersion::new(4, 0, 0);
         if in_3_9 || version >= KafkaVersion::new(4, 0, 1) { Self::Batch } else { Self::Chunk }
@@ -81,12 +80,12 @@ impl SplitWalk {
         Self { cursor, limits, indexing, buffer: CHUNK, open: None, split: SegmentSplit::default() }
     }
 
-    /// Returns the pieces; call it once `feed` returned [`Feed::Done`].
+    /// Returns the pieces; call it once `feed` returned `Feed::Done`.
     pub fn finish(self) -> SegmentSplit {
         self.split
     }
 
-    fn close_piece(&mut self) -> Result<(), Parsed> {
+    fn close_piece(&mut self) -> Result<(), Halt> {
         let Some(mut open) = self.open.take() else {
             return Ok(());
         };
@@ -118,24 +117,28 @@ impl OpenPiece {
     }
 }
 
-fn full(error: &IndexError, position: u64) -> Parsed {
+fn full(error: &IndexError, position: u64) -> Halt {
     let cause = match error {
         IndexError::OffsetsGoBack => "offsets go backward at an index entry",
         IndexError::Full(cause) => cause,
     };
-    Parsed::Fatal(format!("{cause} at byte {position} while splitting the segment"))
+    Halt::Fatal(format!("{cause} at byte {position} while splitting the segment"))
 }
 
 impl HeaderWalk for SplitWalk {
-    fn cursor(&mut self) -> &mut WalkCursor {
+    fn cursor(&self) -> &WalkCursor {
+        &self.cursor
+    }
+
+    fn cursor_mut(&mut self) -> &mut WalkCursor {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
         let last = last_offset(frame, header);
         let timestamp = match header {
             Some(header) => header.max_timestamp,
-            None => LegacyHeader::decode(rest).map(|header| header.timestamp).ok_or(Parsed::Want(frame.size))?,
+            None => LegacyHeader::decode(rest).map(|header| header.timestamp).ok_or(Halt::Want(frame.size))?,
         };
         if self.open.as_ref().is_some_and(|open| !open.fits(last)) {
             self.close_piece()?;
@@ -153,7 +156,7 @@ impl HeaderWalk for SplitWalk {
                 last_offset: last,
             };
             if !open.fits(last) {
-                return Err(Parsed::Fatal(format!(
+                return Err(Halt::Fatal(format!(
                     "the batch at byte {position} ends at offset {last}, out of range for a \
                      segment with base offset {base_offset}"
                 )));
@@ -184,10 +187,10 @@ impl HeaderWalk for SplitWalk {
     }
 
     /// Closes the last piece. Kafka fails if bytes remain after the last complete batch.
-    fn at_end(&mut self) -> Result<(), Parsed> {
+    fn at_end(&mut self) -> Result<(), Halt> {
         self.close_piece()?;
         if self.cursor.position < self.cursor.len {
-            return Err(Parsed::Fatal(format!(
+            return Err(Halt::Fatal(format!(
                 "{} bytes after the last complete batch, at byte {}, belong to none of the new \
                  segments",
                 self.cursor.len - self.cursor.position,
@@ -199,15 +202,5 @@ impl HeaderWalk for SplitWalk {
 
     fn on_fatal(&mut self, cause: String) {
         self.split.fatal = Some(cause);
-    }
-}
-
-impl SegmentParser for SplitWalk {
-    fn position(&self) -> Position {
-        Position(self.cursor.position)
-    }
-
-    fn feed(&mut self, window: &[u8]) -> Feed {
-        feed_headers(self, window)
     }
 }

@@ -23,7 +23,7 @@ pub(crate) enum LoginOffer {
     Connection,
 }
 
-/// Sets the sentence that tells the operator how to take the offer, for the rest of this process.
+/// Sets the sentence that shows the operator how to take the offer, for the rest of this process.
 pub(crate) fn set_step(sentence: String) {
     STEP.get_or_init(|| sentence);
 }

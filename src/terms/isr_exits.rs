@@ -19,7 +19,8 @@ pub(crate) struct IsrExits {
 struct Stalls {
     times: Recurrence,
     /// The first partition of the newest stall.
-    partition: (String, i32),
+    topic: String,
+    number: i32,
     has_rejoined: bool,
     /// Whether `times` begins at a restart of the follower.
     has_restarted: bool,
@@ -42,11 +43,12 @@ impl IsrExits {
         }
         for follower in before.iter().filter(|broker| !after.contains(broker)) {
             let stalls = self.stalls.entry(*follower).or_default();
-            let is_same_partition = stalls.partition.0 == topic && stalls.partition.1 == number;
+            let is_same_partition = stalls.topic == topic && stalls.number == number;
             let is_later = at.0.saturating_sub(stalls.times.last().0) >= ONE_STALL_MS;
             if stalls.times.count() == 0 || is_same_partition || stalls.has_rejoined && is_later {
                 stalls.times.add(at);
-                stalls.partition = (topic.to_owned(), number);
+                topic.clone_into(&mut stalls.topic);
+                stalls.number = number;
             }
             stalls.has_rejoined = false;
         }

@@ -61,8 +61,7 @@ impl KafkaVersion {
 fn without_prefix(text: &str) -> &str {
     let text = text.strip_prefix("kafka_").unwrap_or(text);
     let prefixes = ["2.11-", "2.12-", "2.13-", "confluent-"];
-    let mut rests = prefixes.iter().filter_map(|prefix| text.strip_prefix(prefix));
-    rests.next().unwrap_or(text)
+    prefixes.iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text)
 }
 
 impl fmt::Display for KafkaVersion {

@@ -131,14 +131,12 @@ fn number(digits: &[u8]) -> Option<u32> {
 
 /// Encodes one element in DER.
 pub(super) fn encode(tag: u8, content: &[u8]) -> Vec<u8> {
-    let mut length: Vec<u8> = content.len().to_be_bytes().into();
-    while length.len() > 1 && length.first() == Some(&0) {
-        length.remove(0);
+    if let Ok(short @ ..0x80) = u8::try_from(content.len()) {
+        return [&[tag, short][..], content].concat();
     }
-    if content.len() >= 0x80 {
-        length.insert(0, 0x80 | u8::try_from(length.len()).unwrap_or_default());
-    }
-    [&[tag][..], &length, content].concat()
+    let digits: Vec<u8> = content.len().to_be_bytes().into_iter().skip_while(|digit| *digit == 0).collect();
+    let count = u8::try_from(digits.len()).unwrap_or_default();
+    [&[tag, 0x80 | count][..], &digits, content].concat()
 }
 
 #[cfg(test)]

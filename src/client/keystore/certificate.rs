@@ -18,7 +18,6 @@ use super::extensions::Extensions;
 const COMMON_NAME: &str = "2.5.4.3";
 const EMAIL_ADDRESS: &str = "1.2.840.113549.1.9.1";
 
-/// A parsed certificate.
 #[derive(Debug)]
 pub(in crate::client) struct Certificate<'a> {
     pub(in crate::client) is_version_3: bool,
@@ -114,7 +113,7 @@ impl Name {
     }
 
     fn values(&self, id: &'static str) -> impl Iterator<Item = &str> {
-        let found = self.0.iter().flatten().filter(move |attribute| attribute.0 == id);
+        let found = self.0.iter().flatten().filter(move |(own, _)| own == id);
         found.map(|(_, value)| value.as_str())
     }
 
@@ -165,11 +164,7 @@ pub(super) fn text(string: &Element<'_>) -> String {
             let characters = units.map(|unit| char::from_u32(u32::from_be_bytes(unit)));
             characters.map(|character| character.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
         }
-        BMP_STRING => {
-            let (pairs, _) = string.content.as_chunks();
-            let units: Vec<u16> = pairs.iter().copied().map(u16::from_be_bytes).collect();
-            String::from_utf16_lossy(&units)
-        }
+        BMP_STRING => String::from_utf16be_lossy(string.content.as_chunks::<2>().0.as_flattened()),
         _ => String::from_utf8_lossy(string.content).into_owned(),
     }
 }

@@ -78,7 +78,9 @@ impl Extensions {
             let is_critical = fields.iter().any(is_true);
             let value = Element::first_in(fields.last()?.content);
             let first_bits = || Some(*value?.bits()?.first().unwrap_or(&0));
-            seen.insert(id.clone()).then_some(())?;
+            if !seen.insert(id.clone()) {
+                return None;
+            }
             let mut is_evaluated = true;
             match id.as_str() {
                 "2.5.29.15" => this.key_usage = Some(first_bits()?),
@@ -145,8 +147,7 @@ impl Extensions {
     /// Returns whether the extended key usage permits a TLS server.
     pub(in crate::client) fn may_serve_tls(&self) -> bool {
         let is_server = |purpose: &String| SERVER_PURPOSES.contains(&purpose.as_str());
-        let purposes = self.purposes.as_ref();
-        purposes.is_none_or(|purposes| purposes.iter().any(is_server))
+        self.purposes.as_ref().is_none_or(|purposes| purposes.iter().any(is_server))
     }
 
     /// Returns whether the Netscape certificate type permits a TLS server.

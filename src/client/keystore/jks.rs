@@ -20,8 +20,7 @@ pub(super) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 const PHRASE: &[u8] = b"Mighty Aphrodite";
 
 fn sha1(parts: &[&[u8]]) -> Vec<u8> {
-    let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, &parts.concat());
-    hash.as_ref().to_vec()
+    digest(&SHA1_FOR_LEGACY_USE_ONLY, &parts.concat()).as_ref().to_vec()
 }
 
 /// Reads a store. As in Java, its integrity is checked only if there is a password.
@@ -76,8 +75,7 @@ fn sized(cursor: &mut Cursor<'_>) -> Option<Vec<u8>> {
 
 /// Decrypts the key of an entry.
 pub(super) fn decrypt_key(protected: &[u8], password: Option<&str>) -> Result<Vec<u8>, StoreError> {
-    let fields = Element::first_in(protected).and_then(Element::fields);
-    let [_, data] = fields.ok_or(Damaged)?;
+    let [_, data] = Element::first_in(protected).and_then(Element::fields).ok_or(Damaged)?;
     let (salt, rest) = data.content.split_at_checked(SHA1_OUTPUT_LEN).ok_or(Damaged)?;
     let (encrypted, check) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or(Damaged)?;
     let password = utf16(password.unwrap_or_default());

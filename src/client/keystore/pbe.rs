@@ -26,10 +26,7 @@ pub(super) enum DerivationPurpose {
 /// A block cipher in CBC mode: its key length, and a function from key, vector and data to the plain text.
 type Cipher = (usize, fn(&[u8], &[u8], &[u8]) -> Option<Vec<u8>>);
 
-fn decrypt_cbc<C>(key: &[u8], vector: &[u8], data: &[u8]) -> Option<Vec<u8>>
-where
-    C: KeyInit + BlockCipherDecrypt,
-{
+fn decrypt_cbc<C: KeyInit + BlockCipherDecrypt>(key: &[u8], vector: &[u8], data: &[u8]) -> Option<Vec<u8>> {
     let cipher = cbc::Decryptor::<C>::new_from_slices(key, vector).ok()?;
     cipher.decrypt_padded_vec::<Pkcs7>(data).ok()
 }
@@ -61,8 +58,7 @@ pub(super) fn decrypt(algorithm: Element<'_>, data: &[u8], password: &str) -> Re
 
 /// Decrypts a PKCS8 `EncryptedPrivateKeyInfo`.
 pub(super) fn decrypt_key(encrypted: &[u8], password: Option<&str>) -> Result<Vec<u8>, StoreError> {
-    let fields = Element::first_in(encrypted).and_then(Element::fields);
-    let [algorithm, data] = fields.ok_or(Damaged)?;
+    let [algorithm, data] = Element::first_in(encrypted).and_then(Element::fields).ok_or(Damaged)?;
     let data = data.octets().ok_or(Damaged)?;
     decrypt(algorithm, &data, password.unwrap_or_default())?.ok_or(StoreError::KeyPassword)
 }

@@ -49,7 +49,6 @@ fn labels(text: &str) -> impl Iterator<Item = String> {
 /// Returns the first ASN.1 element of a section. OpenSSL may append its trust settings to a certificate.
 fn decode(body: &str) -> Result<Vec<u8>, StoreError> {
     let digits: String = body.split_whitespace().collect();
-    let bytes = STANDARD_NO_PAD.decode(digits.trim_end_matches('='));
-    let bytes = bytes.map_err(|_| Damaged)?;
+    let bytes = STANDARD_NO_PAD.decode(digits.trim_end_matches('=')).map_err(|_| Damaged)?;
     Ok(Element::first_in(&bytes).ok_or(Damaged)?.encoded.to_vec())
 }

@@ -37,8 +37,7 @@ struct Bags {
 
 /// Reads a store. As in Java, its integrity is checked only if there is a password.
 pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Store, StoreError> {
-    let fields = Element::first_in(bytes).and_then(Element::items);
-    let fields = fields.ok_or(Damaged)?;
+    let fields = list(bytes)?;
     let [version, content, mac @ ..] = fields.as_slice() else {
         return Err(Damaged);
     };
@@ -49,16 +48,17 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Store, StoreE
     if let (Some(mac), Some(password)) = (mac.first(), password) {
         check_integrity(*mac, &safes, password)?;
     }
-    let list = |bytes| Element::first_in(bytes).and_then(Element::items);
     let mut bags = Bags::default();
-    for safe in list(&safes).ok_or(Damaged)? {
-        let content = open_safe(safe, password)?;
-        let content = Element::first_in(&content).and_then(Element::items);
-        for bag in content.ok_or(Damaged)? {
+    for safe in list(&safes)? {
+        for bag in list(&open_safe(safe, password)?)? {
             bags.add(bag).ok_or(Damaged)?;
         }
     }
     Ok(bags.into_store())
+}
+
+fn list(bytes: &[u8]) -> Result<Vec<Element<'_>>, StoreError> {
+    Element::first_in(bytes).and_then(Element::items).ok_or(Damaged)
 }
 
 fn open_safe(safe: Element<'_>, password: Option<&str>) -> Result<Vec<u8>, StoreError> {
@@ -90,11 +90,9 @@ fn check_integrity(mac: Element<'_>, data: &[u8], password: &str) -> Result<(), 
         "2.16.840.1.101.3.4.2.3" => hmac::HMAC_SHA512,
         other => return Err(pbe::unsupported(other)),
     };
-    let count = count.first().copied();
-    let count = count.map_or(Ok(NonZeroU32::MIN), pbe::iterations)?;
+    let count = count.first().copied().map_or(Ok(NonZeroU32::MIN), pbe::iterations)?;
     let hash = algorithm.digest_algorithm();
-    let len = hash.output_len();
-    let key = pbe::derive(hash, password, salt.content, count, DerivationPurpose::Integrity, len);
+    let key = pbe::derive(hash, password, salt.content, count, DerivationPurpose::Integrity, hash.output_len());
     hmac::verify(&hmac::Key::new(algorithm, &key), data, expected.content).map_err(|_| StoreError::Password)
 }
 
@@ -136,8 +134,7 @@ impl Bags {
         let certificates = self.certificates;
         let keys = self.keys.into_iter().filter_map(|(id, key)| {
             let (_, first) = certificates.iter().find(|(other, _)| *other == id)?;
-            let chain = chain_of(first, &certificates);
-            Some(KeyEntry { key, chain })
+            Some(KeyEntry { key, chain: chain_of(first, &certificates) })
         });
         let keys: Vec<KeyEntry> = keys.collect();
         let mut trusted = self.trusted;

@@ -37,8 +37,7 @@ pub(super) fn decompress(bytes: &[u8], header: Lz4Header, cap: usize) -> Result<
             }
         };
         if plain.len() > cap.saturating_sub(out.len()) {
-            let codec = Compression::Lz4;
-            return Err(DecompressError::TooLarge { codec, cap });
+            return Err(DecompressError::TooLarge { codec: Compression::Lz4, cap });
         }
         out.extend(plain);
     }
@@ -98,11 +97,9 @@ impl Frame {
             return Err(corrupt(format_args!("block of {size} bytes is too long")));
         }
         let bytes = cursor.bytes(size).map_err(corrupt)?;
-        if self.flags & Self::BLOCK_CHECKSUM != 0 {
-            let stored = u32_from_le(cursor.array().map_err(corrupt)?);
-            if stored != xxh32(bytes) {
-                return Err(corrupt("block's checksum does not match"));
-            }
+        let has_checksum = self.flags & Self::BLOCK_CHECKSUM != 0;
+        if has_checksum && u32_from_le(cursor.array().map_err(corrupt)?) != xxh32(bytes) {
+            return Err(corrupt("block's checksum does not match"));
         }
         Ok(Some(if word & PLAIN == 0 { Block::Packed(bytes) } else { Block::Plain(bytes) }))
     }

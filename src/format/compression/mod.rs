@@ -26,16 +26,15 @@ const ZSTD_LEVEL: i32 = 3;
 /// How the records of a batch are compressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Compression {
-    /// The records are not compressed.
-    None,
+    None = 0,
     /// One gzip stream.
-    Gzip,
+    Gzip = 1,
     /// Snappy in the framing of xerial's `SnappyOutputStream`, or one raw block.
-    Snappy,
+    Snappy = 2,
     /// One lz4 frame of independent blocks.
-    Lz4,
+    Lz4 = 3,
     /// One zstd frame.
-    Zstd,
+    Zstd = 4,
 }
 
 impl Compression {
@@ -54,13 +53,7 @@ impl Compression {
 
     /// Returns the id that the attributes of a batch store.
     pub fn id(self) -> u8 {
-        match self {
-            Self::None => 0,
-            Self::Gzip => 1,
-            Self::Snappy => 2,
-            Self::Lz4 => 3,
-            Self::Zstd => 4,
-        }
+        self as u8
     }
 }
 
@@ -85,23 +78,13 @@ pub enum Lz4Header {
     Unreliable,
 }
 
-/// The reason why decompression failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecompressError {
-    /// The input is not a valid stream of the codec.
     #[error("{codec} stream is corrupt: {detail}")]
-    Corrupt {
-        codec: Compression,
-        /// The decoder's message.
-        detail: String,
-    },
-    /// The output exceeds the caller's limit.
+    Corrupt { codec: Compression, detail: String },
+    /// The output exceeds the caller's limit of `cap` bytes.
     #[error("{codec} data expands to more than the limit of {}", Limit(*cap))]
-    TooLarge {
-        codec: Compression,
-        /// The limit in bytes.
-        cap: usize,
-    },
+    TooLarge { codec: Compression, cap: usize },
 }
 
 impl DecompressError {

@@ -38,7 +38,7 @@ pub(super) fn decompress(bytes: &[u8], cap: usize) -> Result<Vec<u8>, Decompress
         return Ok(out);
     }
     while !cursor.is_empty() {
-        if cursor.rest().starts_with(&MAGIC) && read_header(&mut cursor)? {
+        if read_header(&mut cursor)? {
             continue;
         }
         let size = cursor.i32().map_err(corrupt)?;
@@ -63,10 +63,9 @@ fn read_header(cursor: &mut Cursor<'_>) -> Result<bool, DecompressError> {
 }
 
 fn append_block(block: &[u8], out: &mut Vec<u8>, cap: usize) -> Result<(), DecompressError> {
-    let too_large = DecompressError::TooLarge { codec: Compression::Snappy, cap };
     let claim = snap::raw::decompress_len(block).map_err(corrupt)?;
     if claim > cap.saturating_sub(out.len()) {
-        return Err(too_large);
+        return Err(DecompressError::TooLarge { codec: Compression::Snappy, cap });
     }
     // A 3-byte snappy element yields at most 64 bytes, so reject a larger declared length before allocating.
     if claim / 64 > block.len() {

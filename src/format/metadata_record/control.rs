@@ -14,13 +14,11 @@
 use std::fmt;
 
 use crate::format::cursor::{Cursor, FormatError};
-
 use crate::terms::{Timestamp, Uuid};
 
 /// A leader of the quorum (`LEADER_CHANGE`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct LeaderChange {
-    /// The node that leads.
     pub leader_id: i32,
 }
 

@@ -34,15 +34,9 @@ pub enum MetadataRecord {
     /// A broker started.
     RegisterBroker(RegisterBroker),
     /// A broker was removed from the cluster.
-    UnregisterBroker {
-        /// The broker's `node.id`.
-        broker_id: i32,
-    },
+    UnregisterBroker { broker_id: i32 },
     /// A topic was created.
-    Topic {
-        name: String,
-        topic_id: Uuid,
-    },
+    Topic { name: String, topic_id: Uuid },
     /// The full state of a partition, written at creation and in snapshots.
     Partition(PartitionRecord),
     /// A config was set or removed.
@@ -50,29 +44,16 @@ pub enum MetadataRecord {
     /// Some fields of a partition changed.
     PartitionChange(PartitionChangeRecord),
     /// A broker was fenced or unfenced (record types 7 and 8).
-    FenceBroker {
-        /// The broker's `node.id`.
-        broker_id: i32,
-        /// Whether it is fenced now.
-        fenced: bool,
-    },
+    FenceBroker { broker_id: i32, fenced: bool },
     /// A topic was deleted, and its configs with it.
-    RemoveTopic {
-        topic_id: Uuid,
-    },
-    /// A feature's level changed; `metadata.version` is one.
-    FeatureLevel {
-        name: String,
-        /// Its level; 0 removes it.
-        level: i16,
-    },
+    RemoveTopic { topic_id: Uuid },
+    /// A feature's level changed; `metadata.version` is one. Level 0 removes the feature.
+    FeatureLevel { name: String, level: i16 },
     /// A quota was set or removed.
     ClientQuota(ClientQuotaRecord),
-    /// The eligible leader replicas of a topic were cleared.
-    ClearElr {
-        /// The topic's name; empty for all topics.
-        topic: String,
-    },
+    /// The eligible leader replicas of a topic were cleared. An empty name stands for all topics.
+    ClearElr { topic: String },
+    /// A broker was fenced or unfenced, or its log dirs changed.
     BrokerRegistrationChange(BrokerRegistrationChange),
     /// The following records take effect only at the next `EndTransaction`.
     BeginTransaction,
@@ -90,53 +71,16 @@ impl MetadataRecord {
         let kind = decode_frame(&mut cursor)?;
         let record = match (kind.key, kind.version) {
             (0, 0..=4) => Self::RegisterBroker(decode_register_broker(&mut cursor, kind.version)?),
-            (1, 0) => {
-                let broker_id = cursor.i32()?;
-                cursor.i64()?;
-                cursor.skip_tagged_fields()?;
-                Self::UnregisterBroker { broker_id }
-            }
-            (2, 0) => decode_topic(&mut cursor)?,
             (3, 0..=2) => Self::Partition(decode_partition(&mut cursor, kind.version)?),
-            (4, 0) => Self::Config(decode_config(&mut cursor)?),
             (5, 0..=2) => Self::PartitionChange(decode_partition_change(&mut cursor)?),
-            (7 | 8, 0) => {
-                let broker_id = cursor.i32()?;
-                cursor.i64()?;
-                cursor.skip_tagged_fields()?;
-                Self::FenceBroker { broker_id, fenced: kind.key == 7 }
-            }
-            (9, 0) => {
-                let topic_id = cursor.uuid()?;
-                cursor.skip_tagged_fields()?;
-                Self::RemoveTopic { topic_id }
-            }
-            (12, 0) => {
-                let name = cursor.compact_string()?.to_owned();
-                let level = cursor.i16()?;
-                cursor.skip_tagged_fields()?;
-                Self::FeatureLevel { name, level }
-            }
-            (14, 0) => Self::ClientQuota(decode_client_quota(&mut cursor)?),
             (17, 0..=3) => Self::BrokerRegistrationChange(decode_registration_change(&mut cursor)?),
-            (23, 0) => {
+            _ => {
+                let Some(record) = decode_untagged(&mut cursor, kind)? else {
+                    return Ok(Self::Other(kind));
+                };
                 cursor.skip_tagged_fields()?;
-                Self::BeginTransaction
+                record
             }
-            (24, 0) => {
-                cursor.skip_tagged_fields()?;
-                Self::EndTransaction
-            }
-            (25, 0) => {
-                cursor.skip_tagged_fields()?;
-                Self::AbortTransaction
-            }
-            (28, 0) => {
-                let topic = cursor.compact_string()?.to_owned();
-                cursor.skip_tagged_fields()?;
-                Self::ClearElr { topic }
-            }
-            _ => return Ok(Self::Other(kind)),
         };
         cursor.expect_end()?;
         Ok(record)
@@ -146,6 +90,31 @@ impl MetadataRecord {
     pub fn decode_type(value: &[u8]) -> Result<RecordType, FormatError> {
         decode_frame(&mut Cursor::new(value))
     }
+}
+
+/// Decodes a type whose tagged fields krescue does not need, and stops before them. `None` is for an undecoded type.
+fn decode_untagged(cursor: &mut Cursor<'_>, kind: RecordType) -> Result<Option<MetadataRecord>, FormatError> {
+    Ok(Some(match (kind.key, kind.version) {
+        (1, 0) => MetadataRecord::UnregisterBroker { broker_id: broker_before_epoch(cursor)? },
+        (2, 0) => MetadataRecord::Topic { name: cursor.compact_string()?.to_owned(), topic_id: cursor.uuid()? },
+        (4, 0) => MetadataRecord::Config(decode_config(cursor)?),
+        (7 | 8, 0) => MetadataRecord::FenceBroker { broker_id: broker_before_epoch(cursor)?, fenced: kind.key == 7 },
+        (9, 0) => MetadataRecord::RemoveTopic { topic_id: cursor.uuid()? },
+        (12, 0) => MetadataRecord::FeatureLevel { name: cursor.compact_string()?.to_owned(), level: cursor.i16()? },
+        (14, 0) => MetadataRecord::ClientQuota(decode_client_quota(cursor)?),
+        (23, 0) => MetadataRecord::BeginTransaction,
+        (24, 0) => MetadataRecord::EndTransaction,
+        (25, 0) => MetadataRecord::AbortTransaction,
+        (28, 0) => MetadataRecord::ClearElr { topic: cursor.compact_string()?.to_owned() },
+        _ => return Ok(None),
+    }))
+}
+
+/// Reads a broker's id, and skips the broker epoch after it.
+fn broker_before_epoch(cursor: &mut Cursor<'_>) -> Result<i32, FormatError> {
+    let broker_id = cursor.i32()?;
+    cursor.i64()?;
+    Ok(broker_id)
 }
 
 fn decode_frame(cursor: &mut Cursor<'_>) -> Result<RecordType, FormatError> {
@@ -248,7 +217,6 @@ pub struct PartitionRecord {
     pub partition: i32,
     /// The assigned replicas, with the preferred leader first.
     pub replicas: BrokerIds,
-    /// The broker ids of the in-sync replicas.
     pub isr: BrokerIds,
     /// The leader's broker id, or −1 if there is none.
     pub leader: i32,
@@ -268,7 +236,6 @@ pub struct PartitionRecord {
 pub struct PartitionChangeRecord {
     pub topic_id: Uuid,
     pub partition: i32,
-    /// The broker ids of the in-sync replicas.
     pub isr: Option<BrokerIds>,
     /// The new leader, or −1 for none. Every election increments the leader epoch, even if the leader stays the same.
     pub leader: Option<i32>,
@@ -282,22 +249,13 @@ pub struct PartitionChangeRecord {
     pub last_known_elr: Option<BrokerIds>,
 }
 
-fn decode_topic(cursor: &mut Cursor<'_>) -> Result<MetadataRecord, FormatError> {
-    let name = cursor.compact_string()?.to_owned();
-    let topic_id = cursor.uuid()?;
-    cursor.skip_tagged_fields()?;
-    Ok(MetadataRecord::Topic { name, topic_id })
-}
-
 fn decode_config(cursor: &mut Cursor<'_>) -> Result<ConfigRecord, FormatError> {
-    let record = ConfigRecord {
+    Ok(ConfigRecord {
         resource_type: ResourceType::of(cursor.i8()?),
         resource_name: cursor.compact_string()?.to_owned(),
         key: cursor.compact_string()?.to_owned(),
         value: cursor.compact_nullable_string()?.map(str::to_owned),
-    };
-    cursor.skip_tagged_fields()?;
-    Ok(record)
+    })
 }
 
 fn decode_partition(cursor: &mut Cursor<'_>, version: u32) -> Result<PartitionRecord, FormatError> {
@@ -325,10 +283,8 @@ fn decode_partition(cursor: &mut Cursor<'_>, version: u32) -> Result<PartitionRe
     };
     cursor.tagged_fields(|tag, field| {
         match tag {
-            1 => record.elr = broker_ids(field.compact_nullable_chunks()?.unwrap_or_default()),
-            2 => {
-                record.last_known_elr = broker_ids(field.compact_nullable_chunks()?.unwrap_or_default());
-            }
+            1 => record.elr = nullable_broker_ids(field)?.unwrap_or_default(),
+            2 => record.last_known_elr = nullable_broker_ids(field)?.unwrap_or_default(),
             _ => {}
         }
         Ok(())
@@ -351,11 +307,11 @@ fn decode_partition_change(cursor: &mut Cursor<'_>) -> Result<PartitionChangeRec
     };
     cursor.tagged_fields(|tag, field| {
         match tag {
-            0 => record.isr = field.compact_nullable_chunks()?.map(broker_ids),
+            0 => record.isr = nullable_broker_ids(field)?,
             1 => record.leader = Some(field.i32()?).filter(|leader| *leader != NO_LEADER_CHANGE),
-            2 => record.replicas = field.compact_nullable_chunks()?.map(broker_ids),
-            6 => record.elr = field.compact_nullable_chunks()?.map(broker_ids),
-            7 => record.last_known_elr = field.compact_nullable_chunks()?.map(broker_ids),
+            2 => record.replicas = nullable_broker_ids(field)?,
+            6 => record.elr = nullable_broker_ids(field)?,
+            7 => record.last_known_elr = nullable_broker_ids(field)?,
             8 => record.directories = field.compact_nullable_chunks()?.map(directory_ids),
             _ => {}
         }
@@ -439,7 +395,6 @@ fn nullable_broker_ids(cursor: &mut Cursor<'_>) -> Result<Option<BrokerIds>, For
 /// A broker that started (record type 0).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegisterBroker {
-    /// The broker's `node.id`.
     pub broker_id: i32,
     /// The id of this broker process. It changes at every start.
     pub incarnation_id: Uuid,
@@ -492,10 +447,8 @@ pub enum FencingChange {
 /// A change to a broker's registration (record type 17).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerRegistrationChange {
-    /// The broker's `node.id`.
     pub broker_id: i32,
     pub broker_epoch: i64,
-    /// Whether the change fences or unfences the broker.
     pub fenced: FencingChange,
     /// The ids of the broker's online log dirs. Empty if they did not change.
     pub log_dirs: Vec<Uuid>,
@@ -591,9 +544,8 @@ fn decode_client_quota(cursor: &mut Cursor<'_>) -> Result<ClientQuotaRecord, For
     })?;
     entity.sort();
     let key = cursor.compact_string()?.to_owned();
-    let value = f64::from_bits(cursor.i64()?.cast_unsigned());
+    let value = f64::from_be_bytes(cursor.array()?);
     let is_removed = cursor.bool()?;
-    cursor.skip_tagged_fields()?;
     Ok(ClientQuotaRecord { entity, key, value: (!is_removed).then_some(value) })
 }
 

@@ -77,12 +77,10 @@ impl Fields {
     }
 }
 
-/// Returns a `FeatureLevelRecord`.
 pub(crate) fn feature_level(name: &str, level: i16) -> Vec<u8> {
     Fields::record(12, 0).text(name).bytes(&level.to_be_bytes()).end()
 }
 
-/// Returns a `TopicRecord`.
 pub(crate) fn topic(name: &str, id: Uuid) -> Vec<u8> {
     Fields::record(2, 0).text(name).bytes(&id.0).end()
 }
@@ -133,7 +131,6 @@ pub(crate) fn config(resource: u8, name: &str, key: &str, value: Option<&str>) -
     Fields::record(4, 0).bytes(&[resource]).text(name).text(key).nullable_text(value).end()
 }
 
-/// Encodes a `ClientQuotaRecord`.
 pub(crate) fn quota(record: &super::ClientQuotaRecord) -> Vec<u8> {
     Fields::record(14, 0)
         .array(&record.entity, |fields, (kind, name)| fields.text(kind).nullable_text(name.as_deref()).no_tags())

@@ -22,26 +22,18 @@ const CHECKED_CHARS: usize = 16;
 
 /// The reason why input cannot be read as text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum TextError {
     /// The input starts with binary data.
     #[error("the input is not text; decompress it, or convert it to UTF-8")]
     NotText,
-    /// The gzip data is incomplete or corrupt.
     #[error("the gzip data is incomplete or corrupt; copy the file again")]
     Gzip,
-    /// The input is larger than its limit, before or after it is unpacked.
+    /// The input has more than `limit` bytes, before or after it is unpacked.
     #[error("the input is larger than the limit of {}", Limit(*limit))]
-    TooLarge {
-        /// The limit in bytes.
-        limit: usize,
-    },
+    TooLarge { limit: usize },
 }
 
 /// Converts a whole input to text with `\n` line ends, without colors and byte order marks.
-///
-/// # Errors
-///
 /// Fails if the input is not text or gzip, or is larger than `limit` bytes.
 pub fn decode(bytes: &[u8], limit: usize) -> Result<String, TextError> {
     if bytes.len() > limit {
@@ -94,8 +86,6 @@ impl Default for TextDecoder {
 impl TextDecoder {
     /// Consumes the next bytes and passes their text to `sink`.
     ///
-    /// # Errors
-    ///
     /// Fails if gzip data is corrupt, or if the stream is not text. `sink` still gets all that could be decoded.
     pub(crate) fn feed(&mut self, bytes: &[u8], sink: &mut dyn FnMut(&str)) -> Result<(), TextError> {
         if matches!(self.packing, Packing::Unknown) {
@@ -124,10 +114,6 @@ impl TextDecoder {
     }
 
     /// Ends the stream. The next bytes start a new one.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the stream could not be converted to its end.
     pub(crate) fn finish(&mut self, sink: &mut dyn FnMut(&str)) -> Result<(), TextError> {
         let mut ended = std::mem::take(self);
         let mut rest = Vec::new();

@@ -51,7 +51,6 @@ const CHATTER: [&str; 7] = [
 
 /// What the output of many hosts contains.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HostOutput {
     /// The objects of the wanted kind, each once and on one line.
     pub objects: Vec<String>,
@@ -137,10 +136,7 @@ impl<'a> Collector<'a> {
         let labeled = labeled.map(|host| (host, text.get(name.len()..).unwrap_or_default()));
         let in_block = self.current.map(|host| (host, text));
         let found = tool_message(text).or(labeled.filter(|(host, _)| !PROGRAMS.contains(host))).or(in_block);
-        match found.or_else(|| ssh_error(text)) {
-            Some((host, message)) => (Some(host), message),
-            None => (None, text),
-        }
+        found.or_else(|| ssh_error(text)).map_or((None, text), |(host, message)| (Some(host), message))
     }
 
     /// Records a host, and its message if it is the first.

@@ -3,13 +3,13 @@
 //! An object may have text before and after it. It may span lines, each with the prefix of its first line. Lines with
 //! other prefixes may come in between.
 
-use crate::terms::Order;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use crate::terms::Order;
+
 /// A piece of the input.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub(crate) struct OutputPart<'a> {
     /// The line on which the part begins, from 1.
     pub line: usize,

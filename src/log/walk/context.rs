@@ -72,11 +72,15 @@ impl SegmentContext {
         self.epochs.get(after.checked_sub(1)?).copied()
     }
 
+    /// Returns the epoch that the checkpoint lists for `offset`.
+    pub(super) fn listed_epoch(&self, offset: Offset) -> Option<LeaderEpoch> {
+        self.epoch_at(offset).map(|entry| entry.epoch)
+    }
+
     /// Checks whether a batch has the segment's base offset, and no other epoch is listed for that.
     pub(super) fn starts_with(&self, header: &BatchHeader) -> bool {
-        let listed = self.epoch_at(self.base_offset);
-        header.base_offset == self.base_offset
-            && listed.is_none_or(|entry| entry.epoch == header.partition_leader_epoch)
+        let listed = self.listed_epoch(self.base_offset);
+        header.base_offset == self.base_offset && listed.is_none_or(|epoch| epoch == header.partition_leader_epoch)
     }
 
     pub(super) fn lists_epoch(&self, epoch: LeaderEpoch) -> bool {
@@ -90,7 +94,7 @@ impl SegmentContext {
             self.index.get(at.ok()?)
         });
         // An entry can name the last offset of several batches that were appended together.
-        found.is_some_and(|entry| self.base_offset.plus(i64::from(entry.relative_offset)) >= header.base_offset)
+        found.is_some_and(|entry| self.absolute(entry.relative_offset) >= header.base_offset)
     }
 
     /// Checks whether this segment can hold the offsets of a batch.
@@ -116,8 +120,7 @@ impl SegmentContext {
     pub(super) fn last_batches(&self, first: Offset, last: Offset) -> impl Iterator<Item = &SnapshotEntry> {
         let all = self.witnesses.producers.as_deref().unwrap_or_default();
         let from = all.partition_point(|producer| producer.last_offset < first);
-        let later = all.iter().skip(from);
-        later.take_while(move |producer| producer.last_offset <= last)
+        all.iter().skip(from).take_while(move |producer| producer.last_offset <= last)
     }
 
     /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
@@ -267,8 +270,7 @@ impl Votes {
         {
             // Kafka names a new segment after its first batch. Compaction explains a later start, but no other epoch.
             let has_other_epoch = |batch: &BatchHeader| {
-                let listed = segment.epoch_at(batch.base_offset);
-                listed.is_some_and(|listed| listed.epoch != batch.partition_leader_epoch)
+                segment.listed_epoch(batch.base_offset).is_some_and(|listed| listed != batch.partition_leader_epoch)
             };
             let starts_late = at == 0
                 && previous.base_offset > segment.base_offset

@@ -8,9 +8,10 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::context::differ_in_one_bit;
 use super::placement::{OffsetPlacement, Placed};
 use super::source::{SegmentSource, crc_of, fits, header_at};
-use super::{DamagedRange, Defect, SegmentContext, is_one_bit_from, span};
+use super::{DamagedRange, Defect, SegmentContext, span};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, LOG_OVERHEAD_I64};
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{BatchHeader, CHECKED_FROM, CRC_OFFSET, HEADER_LEN, MAGIC};
@@ -77,8 +78,7 @@ pub(crate) fn correct(
     let mut corrections = Vec::new();
     if let Some((byte, bit)) = flipped {
         *bytes.get_mut(usize::try_from(byte).ok()?)? ^= 1 << bit;
-        let byte = position + byte;
-        corrections.push(Correction::Bit { byte, bit });
+        corrections.push(Correction::Bit { byte: position + byte, bit });
     }
     let mut header = BatchHeader::decode(&bytes)?;
     header.magic = MAGIC;
@@ -188,7 +188,7 @@ fn base_offset(
     let ends_in_range = |base: &Offset| (range.resume_offset).is_none_or(|resume| base.plus(span(header)) <= resume);
     let mut others = placed.alternatives(source);
     others.retain(ends_in_range);
-    let is_one_bit = is_one_bit_from(stored, first.0, first.0) && ends_in_range(&first);
+    let is_one_bit = differ_in_one_bit(stored.0, first.0) && ends_in_range(&first);
     let ends_log = range.resume_offset.is_none() && segment.checkpoints.contains(&Some(expected_end));
     let is_between = stored >= first && segment.can_hold(header) && ends_in_range(&stored);
     // Only a base offset that cannot be right is replaced. A gap before it does not show that.
@@ -204,12 +204,10 @@ fn base_offset(
         return None;
     }
     // Where the leader epoch disagrees too, either field can be the wrong one.
-    let listed = segment.epoch_at(stored).map(|entry| entry.epoch);
-    let has_its_epoch =
-        |offset| segment.epoch_at(offset).map(|entry| entry.epoch) == Some(header.partition_leader_epoch);
+    let has_its_epoch = |offset| segment.listed_epoch(offset) == Some(header.partition_leader_epoch);
     let may_have_moved = !(is_gapless && stored == first)
         && range.defect == Defect::Invalid
-        && listed != Some(header.partition_leader_epoch)
+        && !has_its_epoch(stored)
         && others.into_iter().any(has_its_epoch);
     (!may_have_moved).then_some(stored)
 }
@@ -223,7 +221,7 @@ fn epoch(segment: &SegmentContext, range: &DamagedRange, header: &BatchHeader) -
     let fits = |epoch: &LeaderEpoch| {
         range.epoch_before.is_none_or(|before| before <= *epoch) && after.is_none_or(|after| *epoch <= after)
     };
-    let listed = segment.epoch_at(header.base_offset).map(|entry| entry.epoch);
+    let listed = segment.listed_epoch(header.base_offset);
     let stored = Some(header.partition_leader_epoch).filter(fits);
     let is_confirmed = stored.is_some() && [listed, range.epoch_before, after].contains(&stored);
     if is_confirmed {

@@ -22,6 +22,7 @@ mod source;
 
 use foldhash::HashMap;
 
+use self::context::differ_in_one_bit;
 use self::origin::{SECTOR, is_spliced};
 use self::placement::{OffsetPlacement, Placed, shift};
 use self::search::{BatchSearch, Floor, next_legacy};
@@ -106,11 +107,9 @@ impl<'a> BatchWalk<'a> {
             self.search.survey(source, position, self.next_offset);
         }
         let is_excluded = (position == 0 || may_be_foreign) && self.search.is_excluded(position);
-        if is_excluded {
-            return Some(self.not_a_batch(source));
-        }
-        let Some(header) = header else {
-            return Some(self.not_a_batch(source));
+        let header = match header {
+            Some(header) if !is_excluded => header,
+            _ => return Some(self.not_a_batch(source)),
         };
         let end = position + header.size();
         let flaw = self.flaw(source, &header);
@@ -187,8 +186,7 @@ impl<'a> BatchWalk<'a> {
     }
 
     fn placed<'h>(&'h self, position: u64, header: &'h BatchHeader) -> Placed<'h> {
-        let before = self.producers.get(&header.producer_id);
-        let before = before.and_then(|producer| producer.shift);
+        let before = self.producers.get(&header.producer_id).and_then(|producer| producer.shift);
         Placed {
             segment: self.segment,
             position,
@@ -303,7 +301,7 @@ impl<'a> BatchWalk<'a> {
         let is_split = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
         let stored = header.base_offset;
         let Some(other) = right.filter(|base| {
-            *base >= self.next_offset && (is_one_bit_from(stored, base.0, base.0) || is_split && *base != stored)
+            *base >= self.next_offset && (differ_in_one_bit(stored.0, base.0) || is_split && *base != stored)
         }) else {
             return OffsetPlacement::Unopposed;
         };
@@ -370,10 +368,7 @@ impl<'a> BatchWalk<'a> {
         };
         // The epoch looks wrong. But within a gap, a flipped base offset may have moved the batch among another
         // epoch's.
-        let has_its_epoch = |offset: &Offset| {
-            let listed = self.segment.epoch_at(*offset);
-            listed.is_some_and(|entry| entry.epoch == header.partition_leader_epoch)
-        };
+        let has_its_epoch = |offset: &Offset| self.segment.listed_epoch(*offset) == Some(header.partition_leader_epoch);
         let mut others = self.placed(self.position, header).alternatives(source).into_iter();
         let may_have_moved = !(self.is_gapless() && is_in_sequence) && placement != OffsetPlacement::Confirmed;
         Some(match others.find(has_its_epoch) {
@@ -438,7 +433,7 @@ impl<'a> BatchWalk<'a> {
         };
         let is_open = lacks_successor
             && header.records_count > 0
-            && is_one_bit_from(header.base_offset, other.0, other.0)
+            && differ_in_one_bit(header.base_offset.0, other.0)
             && !segment.checkpoints.contains(&Some(header.next_offset()))
             && !placed.is_lowest();
         match placed.judge(source) {
@@ -485,7 +480,7 @@ impl<'a> BatchWalk<'a> {
     /// Judges a gap before the last batch of the log, which no later batch can contradict.
     fn raises_log_end(&self, header: &BatchHeader) -> bool {
         let checkpoints = || self.segment.checkpoints.into_iter().flatten();
-        let is_one_bit = is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0);
+        let is_one_bit = differ_in_one_bit(header.base_offset.0, self.next_offset.0);
         let is_confirmed = checkpoints().any(|offset| offset == self.next_offset.plus(span(header)));
         let is_real_gap = checkpoints().any(|offset| offset == header.next_offset());
         // Salvage itself leaves a gap before an empty batch or a restored marker.

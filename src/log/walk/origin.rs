@@ -143,7 +143,7 @@ impl<'a> OriginSurvey<'a> {
             runs.push((run, origin));
         }
         if position == 0 && self.is_foreign_file(&runs) {
-            for (_, origin) in runs.iter_mut().filter(|judged| judged.1 != RunOrigin::Foreign) {
+            for (_, origin) in runs.iter_mut().filter(|(_, origin)| *origin != RunOrigin::Foreign) {
                 *origin = RunOrigin::Ambiguous;
             }
         }
@@ -183,7 +183,7 @@ impl<'a> OriginSurvey<'a> {
     ///
     /// A foreign sector would end inside a batch, so the whole file may be another partition's.
     fn is_foreign_file(&self, runs: &[(SurveyedRun, RunOrigin)]) -> bool {
-        runs.iter().all(|judged| judged.0.votes.result().0 == 0)
+        runs.iter().all(|(run, _)| run.votes.result().0 == 0)
             && runs.last().is_some_and(|(last, _)| {
                 last.range.end == self.segment.len
                     && last.range.end > last.range.start + last.first.size()
@@ -195,12 +195,12 @@ impl<'a> OriginSurvey<'a> {
     /// Excludes the runs that are not the log's. No run is kept at the cost of one that is proven.
     fn settle(mut self, runs: &[(SurveyedRun, RunOrigin)], mut floor: Offset) -> Origins {
         let mut kept = Vec::new();
-        let mut own = runs.iter().filter(|judged| judged.1 == RunOrigin::Own).peekable();
+        let mut own = runs.iter().filter(|(_, origin)| *origin == RunOrigin::Own).map(|(run, _)| run).peekable();
         for (run, origin) in runs {
-            own.next_if(|judged| judged.0.range == run.range);
+            own.next_if(|own| own.range == run.range);
             // Damage can end inside the base offset of the next run.
-            let next = own.peek().filter(|judged| self.segment.can_hold(&judged.0.first));
-            let limit = next.map(|judged| judged.0.first.base_offset);
+            let next = own.peek().filter(|next| self.segment.can_hold(&next.first));
+            let limit = next.map(|next| next.first.base_offset);
             let fits = floor <= run.first.base_offset
                 && (limit.or(self.segment.next_base)).is_none_or(|limit| run.next_offset <= limit);
             let offsets = [run.first.base_offset, run.next_offset.plus(-1)];
@@ -222,8 +222,8 @@ impl<'a> OriginSurvey<'a> {
         excluded.order_by_key(|excluded| excluded.range.start);
         // An excluded run absorbs its bridges.
         excluded.dedup_by(|inner, outer| inner.range.start < outer.range.end);
-        let possible = runs.iter().filter(|judged| judged.1 != RunOrigin::Foreign);
-        let starts = possible.flat_map(|judged| &judged.0.starts).copied().collect();
+        let possible = runs.iter().filter(|(_, origin)| *origin != RunOrigin::Foreign);
+        let starts = possible.flat_map(|(run, _)| &run.starts).copied().collect();
         Origins { excluded, kept, starts }
     }
 
@@ -441,8 +441,7 @@ pub(super) fn is_spliced(
     let end = position + header.size();
     header_at(source, end).is_some_and(|next| {
         if next.magic != MAGIC {
-            let listed = segment.epoch_at(expected);
-            return listed.is_some_and(|entry| header.partition_leader_epoch < entry.epoch);
+            return segment.listed_epoch(expected).is_some_and(|listed| header.partition_leader_epoch < listed);
         }
         next.base_offset < header.next_offset()
             && header_at(source, end + next.size()).is_some_and(|third| third.base_offset == next.next_offset())

@@ -135,15 +135,13 @@ impl Placed<'_> {
         let header = self.header;
         let delta = i64::from(header.last_offset_delta);
         let [first, last] = [possible.start(), possible.end()].map(|base| base.plus(delta));
-        let mut entries = segment.last_batches(first, last);
-        let snapshot = entries.find(|entry| describes(entry, header));
+        let snapshot = segment.last_batches(first, last).find(|entry| describes(entry, header));
         let snapshot = snapshot.map(|entry| entry.last_offset);
         let aborts = &segment.witnesses.aborts;
         let abort = aborts.get(aborts.partition_point(|abort| abort.last_offset < first));
         let abort = abort.filter(|abort| header.attributes.is_control() && abort.producer_id == header.producer_id);
         let last_offsets = [snapshot, snapshot, abort.map(|abort| abort.last_offset)];
-        let last_offsets = last_offsets.into_iter().flatten();
-        last_offsets.map(|last| last.plus(-delta)).collect()
+        last_offsets.into_iter().flatten().map(|last| last.plus(-delta)).collect()
     }
 
     /// Returns the base offsets that the offset index and the time index give the batch.
@@ -173,8 +171,7 @@ impl Placed<'_> {
             return OffsetPlacement::Unopposed;
         }
         let sequence = i64::from(self.header.base_sequence);
-        let mut fitting = self.flips(possible);
-        let Some(other) = fitting.find(|base| shifts.contains(&base.0.saturating_sub(sequence))) else {
+        let Some(other) = self.flips(possible).find(|base| shifts.contains(&base.0.saturating_sub(sequence))) else {
             return OffsetPlacement::Unopposed;
         };
         if shifts.start() == shifts.end() {

@@ -37,10 +37,8 @@ pub(crate) trait SegmentSource {
 
 impl SegmentSource for &[u8] {
     fn read(&mut self, position: u64, len: u64) -> &[u8] {
-        let rest = usize::try_from(position).ok().and_then(|at| self.get(at..));
-        let rest = rest.unwrap_or_default();
-        let wanted = usize::try_from(len).ok().and_then(|len| rest.get(..len));
-        wanted.unwrap_or(rest)
+        let rest = usize::try_from(position).ok().and_then(|at| self.get(at..)).unwrap_or_default();
+        usize::try_from(len).ok().and_then(|len| rest.get(..len)).unwrap_or(rest)
     }
 }
 

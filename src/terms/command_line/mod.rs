@@ -39,7 +39,7 @@ impl GlobalOptions {
 
     /// Returns the options as unquoted words.
     pub(crate) fn arguments(&self) -> Vec<String> {
-        self.0.iter().cloned().map(CommandWord::into_plain).collect()
+        self.0.iter().map(|word| word.plain.clone()).collect()
     }
 
     fn followed_by(mut self, words: impl IntoIterator<Item = CommandWord>) -> Self {
@@ -88,12 +88,12 @@ impl CommandLine {
 
     /// Returns the words after `krescue`, unquoted, as JSON has them.
     pub(crate) fn arguments(&self) -> Vec<String> {
-        self.words().map(CommandWord::into_plain).collect()
+        self.words().map(|word| word.plain).collect()
     }
 
     /// Returns the words after `krescue`, quoted.
     pub(crate) fn arguments_text(&self) -> String {
-        let words: Vec<String> = self.words().map(CommandWord::into_quoted).collect();
+        let words: Vec<String> = self.words().map(|word| word.quoted).collect();
         words.join(" ")
     }
 
@@ -123,7 +123,7 @@ impl From<Subcommand> for CommandLine {
 impl Display for CommandLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(program())?;
-        self.words().try_for_each(|word| write!(f, " {}", word.into_quoted()))
+        self.words().try_for_each(|word| write!(f, " {}", word.quoted))
     }
 }
 
@@ -211,14 +211,6 @@ impl CommandWord {
         } else {
             vec![Self::flag(name), value]
         }
-    }
-
-    fn into_plain(self) -> String {
-        self.plain
-    }
-
-    fn into_quoted(self) -> String {
-        self.quoted
     }
 }
 
