@@ -12,7 +12,7 @@ use std::io::Write as _;
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ use crate::disk::{DiskAction, DiskError, files, if_exists};
 use crate::engine::backup::journal::end_torn_line;
 use crate::engine::job::spec::{Confirmed, JobSpec};
 use crate::engine::store::plan_store::{create_dirs, read_if_exists, sync_dir};
-use crate::engine::{EngineError, JobOutcome, Who};
+use crate::engine::{EngineError, JobOutcome, Who, lock};
 use crate::plan::loss::LossAccount;
 use crate::plan::salvage::Salvage;
 use crate::plan::{HandOver, PartitionPlan, Step, StepAction};
@@ -223,7 +223,7 @@ impl AuditFile {
         let write = |error| DiskError::new(DiskAction::Write, &path, error);
         let mut bytes = serde_json::to_vec(entry).map_err(|error| write(error.into()))?;
         bytes.push(b'\n');
-        let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut newest = lock(&self.newest);
         locked(&self.lock, &lock_path(&self.state_dir), || {
             // Another process may have rotated the file.
             let mut len = match std::fs::metadata(&path) {
@@ -251,7 +251,7 @@ impl AuditFile {
 
     /// Makes all lines durable.
     fn sync(&self) -> Result<(), DiskError> {
-        let newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let newest = lock(&self.newest);
         newest.file.sync_all().map_err(DiskError::of(DiskAction::Sync, &self.name(0)))?;
         sync_dir(&self.state_dir)
     }

@@ -124,19 +124,7 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
         let arriving = arriving.get(&index).map(Vec::as_slice);
         dir.plan(&source, arriving.unwrap_or_default())
     }));
-    let plan = RecoveryPlan {
-        schema: 1,
-        act: PlanKind::Move,
-        kafka_version: spec.broker.kafka_version,
-        version_source: spec.broker.version_source.clone(),
-        is_version_guessed: spec.broker.is_version_guessed,
-        now: spec.broker.now,
-        hand_over: HandOver::None,
-        quarantine: None,
-        undoes: None,
-        beside_broker: false,
-        log_dirs,
-    };
+    let plan = RecoveryPlan { hand_over: HandOver::None, quarantine: None, ..spec.broker.plan_of(PlanKind::Move, log_dirs) };
     Ok(EvacuationDraft { made: DraftPlan::of(plan), used, metadata_dir })
 }
 

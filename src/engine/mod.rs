@@ -32,6 +32,8 @@ pub(crate) mod store;
 mod undo;
 pub(crate) mod volumes;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 pub(crate) use apply::checks::{ApplyObstacle, Shortage, check_obstacles};
 pub(crate) use apply::compaction::staging_space;
 pub(crate) use apply::run::{apply_here, is_failed_dir};
@@ -95,7 +97,7 @@ pub(crate) use retention::{
     last_timed_offset, read_cleaner_checkpoint, read_kept_share, read_key_sample, read_log_end, read_retention,
     read_retention_with_times, read_segment_time, read_split_transaction, read_tombstones,
 };
-pub(crate) use salvage::spec::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
+pub(crate) use salvage::spec::{AcknowledgedCut, Donor, DonorError};
 pub(crate) use store::admin_store::{ActiveChange, AdminStore, BalanceLock, Combination, CommitReset, SavedThrottle};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::damage_store::damaged_partitions;
@@ -116,3 +118,8 @@ pub use planning::plan_job::{PlanHandle, start_plan};
 pub use planning::plan_spec::{PlanSpec, Reading};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub use undo::plan_undo;
+
+/// Locks `mutex`, even if a thread has panicked while holding it.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

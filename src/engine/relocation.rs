@@ -18,9 +18,7 @@ use crate::format::file_name::{DirName, PartitionFile, delete_dir_name};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::FindingCode;
 use crate::plan::relocation::{RelocationInputs, SourceFile, TargetCopy, plan_relocation, removes_target_marker};
-use crate::plan::{
-    CheckpointEntry, HandOver, LogDirPlan, MovedCheckpoints, PartitionPlan, PlanKind, RecoveryPlan, Verdict,
-};
+use crate::plan::{CheckpointEntry, LogDirPlan, MovedCheckpoints, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::terms::{CommandLine, KafkaVersion, Offset, Order, Timestamp, TopicPartition};
 
 /// The parameters for moving a partition to another log dir.
@@ -73,19 +71,11 @@ pub(crate) fn make_relocations(
         moves.push(MovePlanner { storage, spec, source, target, name }.plan(future, duplicate)?);
     }
     let log_dirs = dirs.iter().map(|dir| dir_plan(&dir.facts, &moves)).collect();
+    // No backup is needed: the source is deleted only after its copy is verified.
     let plan = RecoveryPlan {
-        schema: 1,
-        act: PlanKind::Move,
-        kafka_version: spec.kafka_version,
         version_source: spec.version_source.clone(),
         is_version_guessed: spec.is_version_guessed,
-        now: spec.now,
-        hand_over: HandOver::None,
-        // No backup is needed: the source is deleted only after its copy is verified.
-        quarantine: None,
-        undoes: None,
-        beside_broker: false,
-        log_dirs,
+        ..RecoveryPlan::new(PlanKind::Move, spec.kafka_version, spec.now, log_dirs)
     };
     Ok(DraftPlan::of(plan))
 }

@@ -15,13 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::{Path, PathBuf};
 
+use crate::engine::read::file_bytes::hash_range;
 use super::backup::catalog::{PlanBackup, missing_backup};
 use super::backup::journal::{JournalContents, journal_hashes};
 use super::planning::log_target::{TEMP_SUFFIX, is_temp_file, remove_temp_step};
 use crate::disk::{LogDirListing, RealStorage, Storage};
 use crate::engine::apply::metadata_log::{MetadataLog, is_own_file};
 use crate::engine::apply::repair::{applied_repairs, is_new_name};
-use crate::engine::apply::resume::{StampStrictness, StepMatcher, is_content, is_same};
+use crate::engine::apply::resume::{StampStrictness, StepMatcher, is_same};
 use crate::engine::apply::run::is_failed_dir;
 use crate::engine::apply::stamps::{StampError, changed, check_names};
 use crate::engine::backup::journal::JournalDir;
@@ -147,7 +148,7 @@ impl UndoPlanner<'_> {
                 undo.checkpoints.extend(step.map_err(|error| self.changed_since_apply(error))?);
             }
         }
-        let planned = stamp_of(&dir.stamps, CLEAN_SHUTDOWN_MARKER);
+        let planned = dir.stamp(CLEAN_SHUTDOWN_MARKER);
         let now = listing.entry(CLEAN_SHUTDOWN_MARKER);
         let mut removes_marker = false;
         if !is_same(planned, now) {
@@ -217,7 +218,7 @@ impl UndoPlanner<'_> {
         name: &str,
     ) -> Result<Option<Step>, StampError> {
         let now = listing.entry(name);
-        if is_same(stamp_of(&dir.stamps, name), now) {
+        if is_same(dir.stamp(name), now) {
             return Ok(None);
         }
         let written: Vec<_> = notes
@@ -232,7 +233,7 @@ impl UndoPlanner<'_> {
         let path = dir.path.join(name);
         let mut is_ours = false;
         for written in &written {
-            is_ours |= now.len == written.len && is_content(self.storage, &path, now.len, &written.sha256)?;
+            is_ours |= now.len == written.len && hash_range(self.storage, &path, 0, now.len)? == written.sha256;
         }
         if !is_ours {
             return Err(changed(&dir.path, name, "was modified"));
@@ -330,13 +331,8 @@ impl UndoPlanner<'_> {
     }
 
     fn step(&self, file: &str, action: StepAction) -> Step {
-        Step {
-            file: file.to_owned(),
-            action,
-            quarantine: Quarantine::Regenerable,
-            after_sync: true,
-            reason: format!("restore the state before plan {}", short_hash(self.hash)),
-        }
+        let reason = format!("restore the state before plan {}", short_hash(self.hash));
+        Step::new(file, action, Quarantine::Regenerable, &reason).after_sync()
     }
 }
 
@@ -363,10 +359,6 @@ fn unrestorable(log: &PartitionPlan, steps: &[Step]) -> Vec<Finding> {
 /// Returns a saved marker without its broker epoch.
 fn emptied(marker: &SavedFile) -> SavedFile {
     SavedFile { path: None, len: 0, hole: 0, sha256: None, ..marker.clone() }
-}
-
-fn stamp_of<'a>(stamps: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {
-    stamps.iter().find(|stamp| stamp.name == name)
 }
 
 /// For the hash of each blocked plan, the hash of the plan to undo first. That one can be undone now.

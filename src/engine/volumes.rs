@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
+use crate::engine::lock;
 use crate::disk::{
     DeletedOpenFile, DiskAction, DiskEntryKind, DiskError, ListedEntry, LockState, Storage, Volume, VolumeSpace,
     deleted_open_files, files, lock_state, pool_of, tree_usage,
@@ -19,7 +20,7 @@ use crate::disk::{
 use crate::engine::job::worker_pool::Volumes;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::retention::offset_gaps;
-use crate::engine::store::plan_store::{create_dirs, write_synced};
+use crate::engine::store::plan_store::{create_dirs, replace_synced};
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOCK,
     LOG_START_CHECKPOINT, META_PROPERTIES, PartitionFile, RECOVERY_POINT_CHECKPOINT,
@@ -72,7 +73,7 @@ pub(crate) fn survey(
     emit: impl FnMut(usize, SurveyEvent) + Send,
 ) {
     let emit = Mutex::new(emit);
-    let emit = |dir, event| (emit.lock().unwrap_or_else(PoisonError::into_inner))(dir, event);
+    let emit = |dir, event| lock(&emit)(dir, event);
     let mut logs: Vec<(usize, ListedEntry)> = Vec::new();
     let mut devices = Vec::new();
     for (dir, path) in dirs.iter().enumerate() {
@@ -93,22 +94,18 @@ pub(crate) fn survey(
         dirs.iter().map(|dir| may_read.then(|| compacted(storage, dir)).flatten()).collect();
     let on: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
     let volumes = Volumes::of(on.iter().map(Option::as_ref), None);
-    let of_logs: Vec<usize> = logs.iter().map(|(dir, _)| *dir).collect();
     // A stopped survey has already emitted its partial results.
-    let _ = volumes.for_each_log(&of_logs, |number| {
+    let _ = volumes.map_logs(&logs, |dir, entry| {
         if stop.load(Ordering::Relaxed) {
             return Err(());
         }
-        let Some((dir, entry)) = logs.get(number) else {
+        let (Some(path), Some(device)) = (dirs.get(dir), devices.get(dir)) else {
             return Ok(());
         };
-        let (Some(path), Some(device)) = (dirs.get(*dir), devices.get(*dir)) else {
-            return Ok(());
-        };
-        let cleaned = cleaned.get(*dir).and_then(Option::as_ref);
+        let cleaned = cleaned.get(dir).and_then(Option::as_ref);
         let is_wanted = || !stop.load(Ordering::Relaxed);
         let usage = measure_dir(storage, path, entry, *device, cleaned, &is_wanted, now);
-        emit(*dir, SurveyEvent::Log(Box::new(usage)));
+        emit(dir, SurveyEvent::Log(Box::new(usage)));
         Ok(())
     });
 }
@@ -275,11 +272,7 @@ pub(crate) fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Re
     let of_dir = UsageKind::of_dir(&DirName::parse(name));
     let files = storage.list(&log_dir.join(name)).map_err(|error| error.message())?;
     let parsed: Vec<PartitionFile> = files.iter().map(|file| PartitionFile::parse(&file.name)).collect();
-    let base_of_log = |file: &PartitionFile| match file {
-        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(*offset),
-        _ => None,
-    };
-    let bases: BTreeSet<_> = parsed.iter().filter_map(base_of_log).collect();
+    let bases: BTreeSet<_> = parsed.iter().filter_map(|file| file.offset_if(FileKind::Log)).collect();
     let usage = |(file, parsed): (ListedEntry, PartitionFile)| {
         let (kind, base_offset) = match parsed {
             PartitionFile::Segment { offset, kind } if kind.is_index() && !bases.contains(&offset) => {
@@ -379,9 +372,7 @@ pub(crate) fn keep_volume_samples(state_dir: &Path, known: &[UsedSample], new: &
         let oldest = now.0.saturating_sub(WINDOWS_MS[1].saturating_mul(2));
         let kept = known.iter().filter(|sample| sample.at.0 >= oldest);
         let text: Vec<u8> = kept.chain(due).flat_map(sample_line).collect();
-        let temp = state_dir.join(format!("{SAMPLES_FILE}.tmp"));
-        write_synced(&temp, &text)?;
-        return files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp));
+        return replace_synced(&path, &state_dir.join(format!("{SAMPLES_FILE}.tmp")), &text);
     }
     let text: Vec<u8> = due.into_iter().flat_map(sample_line).collect();
     let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;

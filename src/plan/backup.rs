@@ -114,22 +114,14 @@ impl RecoveryPlan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{HandOver, PlanKind};
+    use crate::plan::PlanKind;
     use crate::terms::{KafkaVersion, Timestamp};
 
     fn cleanup(quarantine: Option<&str>, undoes: Option<&str>) -> RecoveryPlan {
         RecoveryPlan {
-            schema: 1,
-            act: PlanKind::CleanUp,
-            kafka_version: KafkaVersion::NEWEST_KNOWN,
-            version_source: String::new(),
-            is_version_guessed: false,
-            now: Timestamp(0),
-            hand_over: HandOver::None,
             quarantine: quarantine.map(Into::into),
             undoes: undoes.map(str::to_owned),
-            beside_broker: false,
-            log_dirs: Vec::new(),
+            ..RecoveryPlan::new(PlanKind::CleanUp, KafkaVersion::NEWEST_KNOWN, Timestamp(0), Vec::new())
         }
     }
 

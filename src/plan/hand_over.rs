@@ -128,11 +128,8 @@ impl LogDirPlan {
 
     /// Checks whether Kafka itself marked the last shutdown as clean. krescue's marker says nothing about lost writes.
     pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
-        self.stop == StopState::Clean
-            && !has_own_marker(version, |name| {
-                let stamp = self.stamps.iter().find(|stamp| stamp.name == name)?;
-                Some((stamp.len, stamp.mtime_ns))
-            })
+        let len_and_time = |name: &str| self.stamp(name).map(|stamp| (stamp.len, stamp.mtime_ns));
+        self.stop == StopState::Clean && !has_own_marker(version, len_and_time)
     }
 
     /// Checks whether the plan shortens a replica of this log dir, or allows the start with a short one.

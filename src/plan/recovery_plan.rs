@@ -138,6 +138,11 @@ impl PartitionPlan {
         }
     }
 
+    /// Checks whether an apply changes files of this partition.
+    pub(crate) fn is_changed(&self) -> bool {
+        self.verdict.is_applied() && !self.steps.is_empty()
+    }
+
     /// Returns how many unflushed bytes the recovery has skipped.
     pub(crate) fn skipped_bytes(&self) -> u64 {
         self.segments.iter().map(SegmentSummary::skipped_bytes).sum()
@@ -270,6 +275,11 @@ impl LogDirPlan {
             undo: None,
         }
     }
+
+    /// Returns the stamp of the top-level file `name`.
+    pub(crate) fn stamp(&self, name: &str) -> Option<&FileStamp> {
+        self.stamps.iter().find(|stamp| stamp.name == name)
+    }
 }
 
 /// A plan for log dirs.
@@ -306,6 +316,23 @@ pub struct RecoveryPlan {
 }
 
 impl RecoveryPlan {
+    /// Returns a plan that keeps no backup and marks nothing, for a Kafka version of unstated source.
+    pub(crate) fn new(act: PlanKind, kafka_version: KafkaVersion, now: Timestamp, log_dirs: Vec<LogDirPlan>) -> Self {
+        Self {
+            schema: 1,
+            act,
+            kafka_version,
+            version_source: String::new(),
+            is_version_guessed: false,
+            now,
+            hand_over: HandOver::None,
+            quarantine: None,
+            undoes: None,
+            beside_broker: false,
+            log_dirs,
+        }
+    }
+
     /// Returns the partition plans of all log dirs.
     pub fn partitions(&self) -> impl Iterator<Item = &PartitionPlan> {
         self.log_dirs.iter().flat_map(|dir| &dir.partitions)

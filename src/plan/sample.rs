@@ -81,7 +81,9 @@ impl PartitionSample {
         let Some(end) = log.log_end_offset else { return };
         log.high_watermark = match (log.high_watermark, self.high_watermark) {
             (HighWatermark::SoleInSync(_), _) => HighWatermark::SoleInSync(end),
-            (HighWatermark::Reported(told), written) if written <= Some(told) => HighWatermark::Reported(told.min(end)),
+            (HighWatermark::Reported(reported), written) if written <= Some(reported) => {
+                HighWatermark::Reported(reported.min(end))
+            }
             (_, Some(written)) => HighWatermark::Checkpoint(written.min(end).max(log.log_start_offset)),
             (known, None) => known,
         };

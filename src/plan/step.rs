@@ -148,6 +148,11 @@ impl Step {
         Self { file: file.into(), action, quarantine, after_sync: false, reason: reason.to_owned() }
     }
 
+    /// Returns the step with a sync of all earlier steps before it.
+    pub(crate) fn after_sync(self) -> Self {
+        Self { after_sync: true, ..self }
+    }
+
     /// Returns how many bytes the step removes or overwrites.
     pub fn removed_bytes(&self) -> u64 {
         match &self.action {

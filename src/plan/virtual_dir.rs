@@ -238,12 +238,8 @@ impl VirtualDir {
 /// Returns the offset of a snapshot that is named as Kafka names them. For another name, the error holds the offset
 /// that Kafka reads from it.
 fn snapshot_offset(name: &str) -> Result<Offset, Option<Offset>> {
-    match PartitionFile::parse(name) {
-        PartitionFile::Segment { offset, kind: kind @ FileKind::Snapshot } => {
-            if name == segment_file_name(offset, kind) { Ok(offset) } else { Err(Some(offset)) }
-        }
-        _ => Err(None),
-    }
+    let offset = PartitionFile::parse(name).offset_if(FileKind::Snapshot).ok_or(None)?;
+    if name == segment_file_name(offset, FileKind::Snapshot) { Ok(offset) } else { Err(Some(offset)) }
 }
 
 /// A sorted map with an undo log of the changes since the last [`UndoMap::mark`]. It dereferences to a `BTreeMap` for

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use super::run::lock;
+use crate::engine::lock;
 use crate::disk::{CopyRange, DiskEntryKind, DiskError, FileStat, ListedEntry, Ownership, ReadAt, Storage, if_exists};
 
 /// With more changed files and directories than this, one sync of each volume is faster.

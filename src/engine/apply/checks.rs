@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use nix::unistd::geteuid;
 use rustix::fs::{Access, access};
@@ -18,7 +17,7 @@ use super::evacuation::{check_targets, lock_targets};
 use super::relocation::is_moved_name;
 use super::repair::{check_repairs, entry_path, is_new_name};
 use super::resume::{AppliedSteps, StepMatcher, check_resumed_dir};
-use super::run::{is_failed_dir, lock};
+use super::run::is_failed_dir;
 use super::space::{JobPlaces, applied, check_space};
 use super::stamps::{check_log_dir, check_names, check_partition};
 use crate::disk::{
@@ -26,7 +25,6 @@ use crate::disk::{
     is_log_dir, lock_state, map_while_waiting, may_give_to_group, not_a_log_dir_text, users_in, writers_in,
 };
 use crate::engine::backup::journal::JournalContents;
-use crate::engine::backup::quarantine::plan_folder;
 use crate::engine::job::spec::JobSpec;
 use crate::engine::job::worker_pool::Volumes;
 use crate::engine::read::dir_facts::stamps;
@@ -114,45 +112,34 @@ pub(in crate::engine) fn check_and_lock(
     let locks = lock_all(storage, plan, &all, owner, &mut notes)?;
     let journal = JournalContents::read(state_dir, &stored.hash).map_err(|error| error.sentence())?;
     let interrupted = journal.as_ref().filter(|text| text.is_interrupted());
-    let mut logs: Vec<(usize, &LogDirPlan, &PartitionPlan)> = Vec::new();
+    let mut logs: Vec<(usize, (&LogDirPlan, &PartitionPlan))> = Vec::new();
     for (index, dir) in plan.log_dirs.iter().enumerate() {
         if is_failed_dir(dir) {
             notes.push(format!("{} is left unchanged because it could not be read as a log dir", dir.path.display()));
             continue;
         }
         check_unchanged(storage, plan, dir, interrupted)?;
-        logs.extend(dir.partitions.iter().map(|plan| (index, dir, plan)));
+        logs.extend(dir.partitions.iter().map(|plan| (index, (dir, plan))));
     }
     let by_volume = Volumes::of(volumes.iter().map(Option::as_ref), spec.threads.and_then(std::num::NonZeroUsize::new));
-    let numbers: Vec<usize> = logs.iter().map(|(index, ..)| *index).collect();
-    let resumed = Mutex::new(HashMap::new());
-    let devices = Mutex::new(Devices::new());
-    by_volume.for_each_log(&numbers, |number| {
-        let Some((_, dir, plan)) = logs.get(number) else {
-            return Ok(());
-        };
-        let (done, device) = check_log(storage, dir, plan, interrupted)?;
+    let checked = by_volume.map_logs(&logs, |_, &(dir, plan)| {
+        check_log(storage, dir, plan, interrupted).map(|(done, device)| (dir, plan, done, device))
+    })?;
+    let mut resumed = HashMap::new();
+    let mut devices = Devices::new();
+    for (dir, plan, done, device) in checked {
         if let Some(device) = device {
-            lock(&devices).insert((dir.path.as_path(), plan.dir_name.as_str()), device);
+            devices.insert((dir.path.as_path(), plan.dir_name.as_str()), device);
         }
         if !done.is_none() {
-            lock(&resumed).insert((dir.path.clone(), plan.dir_name.clone()), done);
+            resumed.insert((dir.path.clone(), plan.dir_name.clone()), done);
         }
-        Ok::<(), String>(())
-    })?;
+    }
     check_scan(state_dir, stored, interrupted.is_some()).map_err(with_replan_hint)?;
-    let devices = devices.into_inner().unwrap_or_else(PoisonError::into_inner);
     check_space(storage, plan, places, &devices).map_err(|obstacle| obstacle.text)?;
     let sync_paths = sync_paths(storage, plan, &devices, &volumes, quarantine.as_deref())?;
-    let quarantine = quarantine.map(|root| plan_folder(&root, &stored.hash));
-    Ok(LockedPlan {
-        resumed: resumed.into_inner().unwrap_or_else(PoisonError::into_inner),
-        notes,
-        volumes: by_volume,
-        sync_paths,
-        quarantine,
-        _locks: locks,
-    })
+    let quarantine = quarantine.map(|root| root.join(&stored.hash));
+    Ok(LockedPlan { notes, volumes: by_volume, sync_paths, quarantine, resumed, _locks: locks })
 }
 
 /// Checks whether the plan changes anything in a log dir.
@@ -360,7 +347,6 @@ pub(super) fn applied_steps(
     if !plan.verdict.reaches_end() {
         return Ok(AppliedSteps::default());
     }
-    let has_steps = plan.verdict.is_applied() && !plan.steps.is_empty();
     let path = dir.path.join(&plan.dir_name);
     let unchanged = check_partition(storage, &path, &plan.stamps);
     if interrupted.is_some() && plan.is_compaction() {
@@ -370,7 +356,7 @@ pub(super) fn applied_steps(
     }
     // A moved partition stays unchanged until its copy is in place.
     let may_be_done = unchanged.is_err() || matches!(plan.verdict, Verdict::Move(_));
-    let done = if interrupted.is_some() && has_steps && may_be_done {
+    let done = if interrupted.is_some() && plan.is_changed() && may_be_done {
         StepMatcher::resuming(storage, &dir.path, plan).done().inspect(|done| {
             tracing::debug!(
                 target: "engine",
@@ -393,7 +379,7 @@ fn check_log(
     interrupted: Option<&JournalContents>,
 ) -> Result<(AppliedSteps, Option<u64>), String> {
     let done = applied_steps(storage, dir, plan, interrupted)?;
-    if !plan.verdict.is_applied() || plan.steps.is_empty() {
+    if !plan.is_changed() {
         return Ok((done, None));
     }
     let path = dir.path.join(&plan.dir_name);

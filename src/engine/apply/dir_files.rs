@@ -235,35 +235,22 @@ fn revert_file(storage: &dyn Storage, log_dir: &Path, step: &Step) -> Result<(),
     Ok(storage.sync_dir(log_dir)?)
 }
 
-/// Durably removes the marker and lowers the recovery points before a truncation's first step. A startup after any
-/// prefix of the steps then scans the truncated segment.
-pub(in crate::engine) fn begin_truncation(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), DiskError> {
-    let storage = shared.storage;
-    let Some(lowered) = &plan.lowered else {
+/// Durably removes the marker, if needed, and writes the checkpoints that must precede the first step.
+///
+/// A truncation lowers the recovery points, so that a startup after any prefix of the steps scans the truncated
+/// segment. The target of a move gets its entries, so that a startup that finds the partition there also finds those.
+pub(in crate::engine) fn begin_log_dir(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), DiskError> {
+    if plan.lowered.is_none() && plan.arrival.is_none() {
         return Ok(());
-    };
-    remove_temp_checkpoints(storage, plan)?;
+    }
+    remove_temp_checkpoints(shared.storage, plan)?;
     if plan.removes_marker {
-        remove_marker(storage, &plan.path)?;
+        remove_marker(shared.storage, &plan.path)?;
     }
-    match &lowered.recovery_points {
-        Some(points) => edit_checkpoint(shared, plan, RECOVERY_POINT_CHECKPOINT, &encode(points)),
-        None => Ok(()),
+    if let Some(points) = plan.lowered.as_ref().and_then(|lowered| lowered.recovery_points.as_ref()) {
+        edit_checkpoint(shared, plan, RECOVERY_POINT_CHECKPOINT, &encode(points))?;
     }
-}
-
-/// Prepares the target log dir of a move before the first step: removes its marker if needed and durably writes its
-/// checkpoints. A startup that finds the partition there then also finds its checkpoint entries.
-pub(in crate::engine) fn begin_arrival(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), DiskError> {
-    let storage = shared.storage;
-    let Some(arrival) = &plan.arrival else {
-        return Ok(());
-    };
-    remove_temp_checkpoints(storage, plan)?;
-    if plan.removes_marker {
-        remove_marker(storage, &plan.path)?;
-    }
-    for (name, content) in moved_checkpoints(arrival) {
+    for (name, content) in plan.arrival.iter().flat_map(moved_checkpoints) {
         edit_checkpoint(shared, plan, &name, &content.bytes.unwrap_or_default())?;
     }
     Ok(())

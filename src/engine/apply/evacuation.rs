@@ -13,7 +13,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::dir_files::{begin_arrival, finish_log_dir, replace_file};
+use super::dir_files::{begin_log_dir, finish_log_dir, replace_file};
 use super::failure::ApplyFailure;
 use super::partition::ApplyShared;
 use super::relocation::copied_bytes;
@@ -150,7 +150,7 @@ impl<'a> EvacuationJob<'a> {
                     }
                 }
             }
-            begin_arrival(self.shared, dir)?;
+            begin_log_dir(self.shared, dir)?;
         }
         let text = format!("{}\n", source.display());
         for dir in used {

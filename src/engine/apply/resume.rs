@@ -18,7 +18,7 @@ use super::repair::entry_path;
 use super::run::is_failed_dir;
 use super::salvage::repaired_mtime;
 use super::stamps::{StampError, changed};
-use crate::disk::{DiskError, FileStat, LogDirListing, RealStorage, Storage};
+use crate::disk::{FileStat, LogDirListing, RealStorage, Storage};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::job::folder::JobDir;
 use crate::engine::job::handle::{JobState, list_jobs};
@@ -380,7 +380,7 @@ impl<'a> StepMatcher<'a> {
         for (name, expected) in expected {
             if let ExpectedFile::Bytes { len, sha256 } = expected {
                 let path = self.dir.join(name);
-                if !is_content(self.storage, &path, *len, sha256)? {
+                if hash_range(self.storage, &path, 0, *len)? != *sha256 {
                     return Err(StampError::Changed(format!("{} was modified", path.display())));
                 }
             }
@@ -402,7 +402,7 @@ pub(in crate::engine) fn check_resumed_dir(
     let written = written_checkpoints(dir);
     for name in STAMPED {
         let now = listing.entry(name);
-        let planned = dir.stamps.iter().find(|stamp| stamp.name == name);
+        let planned = dir.stamp(name);
         if is_same(planned, now) {
             continue;
         }
@@ -413,7 +413,7 @@ pub(in crate::engine) fn check_resumed_dir(
                 let mut is_written = false;
                 for (_, content) in written.iter().filter(|(of, _)| of == name) {
                     is_written |=
-                        content.len == now.len && is_content(storage, &dir.path.join(name), now.len, &content.sha256)?;
+                        content.len == now.len && hash_range(storage, &dir.path.join(name), 0, now.len)? == content.sha256;
                 }
                 is_written
                     || is_marker && now.len == 0 && (dir.hand_over == HandOver::Clean || dir.empties_marker())
@@ -439,16 +439,6 @@ pub(in crate::engine) fn is_same(planned: Option<&FileStamp>, now: Option<&FileS
         (Some(planned), Some(now)) => planned.len == now.len && planned.mtime_ns == now.mtime_ns,
         _ => false,
     }
-}
-
-/// Checks whether the first `len` bytes of a file have this SHA-256.
-pub(in crate::engine) fn is_content(
-    storage: &dyn Storage,
-    path: &Path,
-    len: u64,
-    sha256: &str,
-) -> Result<bool, DiskError> {
-    Ok(hash_range(storage, path, 0, len)? == sha256)
 }
 
 fn removes(step: &Step, name: &str) -> bool {

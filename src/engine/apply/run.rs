@@ -14,7 +14,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Instant;
 
 use super::changed_files::ChangedFiles;
@@ -22,7 +22,7 @@ use super::checks::{LockedPlan, check_and_lock};
 use super::cleanup::CleanupPieces;
 use super::compaction::Compactions;
 use super::dir_files::{
-    back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker, finish_log_dir, revert_dir_files,
+    back_up_dir_files, begin_log_dir, check_dir_undo, empty_marker, finish_log_dir, revert_dir_files,
 };
 use super::failure::ApplyFailure;
 use super::metadata_log::MetadataLog;
@@ -43,7 +43,7 @@ use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::PlanStore;
 use crate::engine::store::scans::{Trims, discard_after_job};
 use crate::engine::store::skipped_store::SkippedStore;
-use crate::engine::{JobEvent, JobOutcome, JobSpec, LogState, Phase, StoredPlan};
+use crate::engine::{JobEvent, JobOutcome, JobSpec, LogState, Phase, StoredPlan, lock};
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan};
 use crate::terms::CommandLine;
 
@@ -306,8 +306,7 @@ impl<'a> ApplyJob<'a> {
         for dir in &self.plan().log_dirs {
             revert_dir_files(storage, dir)?;
             empty_marker(storage, dir)?;
-            begin_truncation(&self.shared, dir)?;
-            begin_arrival(&self.shared, dir)?;
+            begin_log_dir(&self.shared, dir)?;
         }
         if let Some(pieces) = pieces {
             return pieces.apply(self);
@@ -352,7 +351,7 @@ impl<'a> ApplyJob<'a> {
                 if plan.is_compaction() {
                     continue;
                 }
-                if plan.verdict.is_applied() && !plan.steps.is_empty() {
+                if plan.is_changed() {
                     let done = self.ready.steps_done(&dir.path, &plan.dir_name);
                     let apply = Mutex::new(PartitionApply::new(&dir.path, plan, done, staging));
                     slots.push(LogSlot { dir_index: index, plan, apply });
@@ -436,10 +435,6 @@ impl<'a> ApplyJob<'a> {
         tracing::debug!(target: "engine", elapsed = ?started.elapsed(), "Synced the changes");
         Ok(())
     }
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Writes the journal's first line, calls `run`, and records its outcome.

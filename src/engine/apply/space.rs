@@ -298,7 +298,7 @@ fn check(needs: &VolumeNeeds) -> Result<(), ApplyObstacle> {
 
 /// Returns the partitions whose files the plan changes.
 pub(super) fn applied(dir: &LogDirPlan) -> impl Iterator<Item = &PartitionPlan> {
-    dir.partitions.iter().filter(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
+    dir.partitions.iter().filter(|plan| plan.is_changed())
 }
 
 /// Returns the lengths of the files that `steps` write before anything is freed.
@@ -432,7 +432,7 @@ fn partition_bytes(log_dir: &Path, log: &PartitionPlan, quarantine: Option<&Path
     let place = log_dir.as_os_str().len() + log.dir_name.len();
     let verdict = serde_json::to_vec(&log.verdict).map_or(0, |json| json.len());
     let state_event = EVENT_BYTES + place + verdict;
-    if !log.verdict.is_applied() || log.steps.is_empty() {
+    if !log.is_changed() {
         return state_event as u64;
     }
     let of_step = |step: &Step| {
@@ -469,19 +469,7 @@ mod tests {
     }
 
     fn plan_of(dir: LogDirPlan) -> RecoveryPlan {
-        RecoveryPlan {
-            schema: 1,
-            act: PlanKind::Mend,
-            kafka_version: KafkaVersion::NEWEST_KNOWN,
-            version_source: String::new(),
-            is_version_guessed: false,
-            now: Timestamp(0),
-            hand_over: HandOver::None,
-            quarantine: None,
-            undoes: None,
-            beside_broker: false,
-            log_dirs: vec![dir],
-        }
+        RecoveryPlan::new(PlanKind::Mend, KafkaVersion::NEWEST_KNOWN, Timestamp(0), vec![dir])
     }
 
     fn log_dir(path: &Path) -> LogDirPlan {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +16,7 @@ use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::diagnostics::short_hash;
 use crate::engine::job::spec::{JobSpec, Who};
 use crate::engine::store::plan_store::{create_dirs, file_names, read_if_exists, replace_synced, sync_dir};
-use crate::engine::{EngineError, JobOutcome, StoredPlan};
+use crate::engine::{EngineError, JobOutcome, StoredPlan, lock};
 use crate::plan::{FileStamp, SavedFile};
 use crate::terms::Timestamp;
 
@@ -117,7 +117,7 @@ impl Journal {
     ) -> Result<Self, DiskError> {
         let this = Self::append_to(state_dir, &stored.hash)?;
         let plan = &stored.plan;
-        let changed = plan.partitions().filter(|log| log.verdict.is_applied() && !log.steps.is_empty());
+        let changed = plan.partitions().filter(|log| log.is_changed());
         this.write(&JournalLine::Begin(Begin {
             schema: SCHEMA,
             at: spec.started_at,
@@ -145,13 +145,13 @@ impl Journal {
         let write = |error| DiskError::new(DiskAction::Write, &self.path, error);
         let mut bytes = serde_json::to_vec(line).map_err(|error| write(error.into()))?;
         bytes.push(b'\n');
-        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = lock(&self.file);
         file.write_all(&bytes).map_err(write)
     }
 
     /// Makes all lines durable.
     pub(in crate::engine) fn sync(&self) -> Result<(), DiskError> {
-        let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let file = lock(&self.file);
         file.sync_data().map_err(DiskError::of(DiskAction::Sync, &self.path))
     }
 }

@@ -79,7 +79,7 @@ enum BackupMethod {
 #[derive(Clone, Copy)]
 pub(in crate::engine) struct QuarantineDir<'a> {
     pub(in crate::engine) storage: &'a dyn Storage,
-    /// The plan's folder; see [`plan_folder`].
+    /// The plan's folder, which is named after its hash.
     pub(in crate::engine) root: Option<&'a Path>,
 }
 
@@ -227,10 +227,6 @@ fn copy(storage: &dyn Storage, from: &Path, position: u64, len: u64, hole: u64, 
         storage.set_len(to, len)?;
     }
     Ok(())
-}
-
-pub(in crate::engine) fn plan_folder(quarantine: &Path, hash: &str) -> PathBuf {
-    quarantine.join(hash)
 }
 
 /// Restores a backup to a temporary path with its old owner, mode and modification time. The caller renames it.

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 
-use crate::engine::{DirProgress, EngineError, JobEvent, Phase, Progress};
+use crate::engine::{DirProgress, EngineError, JobEvent, Phase, Progress, lock};
 
 /// Receives a job's events from any of its threads.
 pub(in crate::engine) type Emit = Box<dyn FnMut(JobEvent) + Send>;
@@ -70,13 +70,13 @@ impl JobContext {
     }
 
     pub(in crate::engine) fn emit(&self, event: JobEvent) {
-        let mut emit = self.emit.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut emit = lock(&self.emit);
         emit(event);
     }
 
     /// Sets the phase and emits the matching event.
     pub(in crate::engine) fn enter(&self, phase: Phase) {
-        *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+        *lock(&self.phase) = phase;
         self.emit(JobEvent::Phase { phase });
     }
 
@@ -119,7 +119,7 @@ impl JobContext {
             logs_total: of(&dir.logs_total),
         });
         Progress {
-            phase: *self.phase.lock().unwrap_or_else(PoisonError::into_inner),
+            phase: *lock(&self.phase),
             steps_done: of(&self.steps_done),
             steps_total: of(&self.steps_total),
             dirs: dirs.collect(),

@@ -410,7 +410,7 @@ mod tests {
         ];
         let lines = events.map(|event| serde_json::to_string(&event).unwrap() + "\n");
         std::fs::write(dir.file("events.jsonl"), lines.concat()).unwrap();
-        let told = |event: &str| BriefEvent {
+        let brief = |event: &str| BriefEvent {
             event: event.to_owned(),
             log_dir: None,
             dir_name: None,
@@ -418,10 +418,10 @@ mod tests {
             text: None,
         };
         let expected = [
-            BriefEvent { text: Some("a \"line\"".to_owned()), ..told("note") },
-            BriefEvent { state: Some(LogState::Done), log_dir: Some(log_dir), dir_name: Some(dir_name), ..told("log") },
-            told("step"),
-            told("ended"),
+            BriefEvent { text: Some("a \"line\"".to_owned()), ..brief("note") },
+            BriefEvent { state: Some(LogState::Done), log_dir: Some(log_dir), dir_name: Some(dir_name), ..brief("log") },
+            brief("step"),
+            brief("ended"),
         ];
         assert_eq!(handle.brief_tail().unwrap().events, expected);
     }

@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::mem::ManuallyDrop;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread::Thread;
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use super::spec::JobId;
 use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
 use crate::engine::apply::run::{JobHost, apply};
 use crate::engine::store::plan_store::{PlanStore, write_synced};
-use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, prune_history};
+use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, prune_history, lock};
 use crate::plan::Policy;
 
 /// The interval for writing the counters and checking for the stop file.
@@ -119,11 +119,11 @@ impl EventsFile {
 
     fn emit(self: &Arc<Self>) -> Emit {
         let this = Arc::clone(self);
-        Box::new(move |event| this.buffered.lock().unwrap_or_else(PoisonError::into_inner).push(event))
+        Box::new(move |event| lock(&this.buffered).push(event))
     }
 
     fn flush(&self) {
-        let events = std::mem::take(&mut *self.buffered.lock().unwrap_or_else(PoisonError::into_inner));
+        let events = std::mem::take(&mut *lock(&self.buffered));
         let mut lines = Vec::new();
         for event in events {
             if serde_json::to_writer(&mut lines, &event).is_ok() {

@@ -4,11 +4,12 @@
 //! number of permits, so that a spinning disk has only one long read. One worker, the *driver*, processes a partition
 //! from start to end, and queues the segments that it will need next for idle workers to scan.
 
-use std::collections::VecDeque;
+use std::collections::{VecDeque, BTreeMap};
 use std::num::NonZeroUsize;
 use std::panic::resume_unwind;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
+use crate::engine::lock;
 use crate::disk::{MAX_WAITING, Volume, cores, run_workers};
 
 /// The default number of long reads on a device that does not rotate: one for each core, within these bounds. Each holds
@@ -146,7 +147,7 @@ impl<L, S> WorkerPool<L, S> {
     }
 
     fn lock(&self) -> MutexGuard<'_, PoolState<L, S>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     fn wait<'a>(&self, mut state: MutexGuard<'a, PoolState<L, S>>) -> MutexGuard<'a, PoolState<L, S>> {
@@ -278,30 +279,28 @@ impl Volumes {
         run_workers(self.threads.unwrap_or_else(cores), pool.permits().min(self.threads.unwrap_or(MAX_THREADS)), work)
     }
 
-    /// Calls `work`, which makes only small reads, with each partition's index in parallel. After a failure no new work
-    /// starts, and the error with the lowest index is returned.
-    pub(in crate::engine) fn for_each_log<E: Send>(
+    /// Calls `work`, which makes only small reads, for all `logs` in parallel, and returns the results in order. Each
+    /// log comes with the index of its log dir. After a failure no new work starts, and the first error is returned.
+    pub(in crate::engine) fn map_logs<T: Sync, R: Send, E: Send>(
         &self,
-        dirs_of_logs: &[usize],
-        work: impl Fn(usize) -> Result<(), E> + Sync,
-    ) -> Result<(), E> {
-        let pool = self.worker_pool::<()>(dirs_of_logs.iter().map(|dir| (*dir, ReadSize::Small)));
-        let failure: Mutex<Option<(usize, E)>> = Mutex::new(None);
+        logs: &[(usize, T)],
+        work: impl Fn(usize, &T) -> Result<R, E> + Sync,
+    ) -> Result<Vec<R>, E> {
+        let pool = self.worker_pool::<()>(logs.iter().map(|(dir, _)| (*dir, ReadSize::Small)));
+        let results = Mutex::new(BTreeMap::new());
         let run_worker = || {
             while let Some((task, _permit)) = pool.next() {
                 let WorkerTask::Log(number) = task else { continue };
-                if let Err(error) = work(number) {
+                let Some((dir, log)) = logs.get(number) else { continue };
+                let result = work(*dir, log);
+                if result.is_err() {
                     pool.stop();
-                    let mut failure = failure.lock().unwrap_or_else(PoisonError::into_inner);
-                    if failure.as_ref().is_none_or(|(other, _)| number < *other) {
-                        *failure = Some((number, error));
-                    }
                 }
+                lock(&results).insert(number, result);
             }
         };
         self.run(&pool, &run_worker).unwrap_or_else(|panic| resume_unwind(panic));
-        let failure = failure.into_inner().unwrap_or_else(PoisonError::into_inner);
-        failure.map_or(Ok(()), |(_, error)| Err(error))
+        results.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect()
     }
 }
 

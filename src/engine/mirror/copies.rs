@@ -253,7 +253,7 @@ fn read(
     let mut is_whole = true;
     for (_, name) in segments {
         let path = dir.join(name);
-        each_batch(storage, &path, manner, buffer, &mut |framed, batch| match BatchHeader::decode(batch) {
+        each_batch(storage, &path, 0, manner, buffer, &mut |framed, batch| match BatchHeader::decode(batch) {
             Some(header) if !framed.is_legacy() && crc_matches(batch) => {
                 let taken = on_batch(&header, batch);
                 is_whole &= taken.is_ok();

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
+use crate::engine::read::segment_file::read_epoch_checkpoint;
 use super::records::{RecordReader, segments_in};
 use crate::disk::{
     DiskEntryKind, DiskError, LockState, LogDirListing, ReadOptions, ReadRateLimiter, Storage, SubDir, WindowBuffer,
@@ -15,13 +16,10 @@ use crate::engine::compaction::overwritten_heads;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_end::log_end;
 use crate::engine::read_metadata_dir;
-use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES,
-    PartitionFile,
-};
+use crate::format::file_name::{CLEANER_CHECKPOINT, DirName, FileKind, LOG_START_CHECKPOINT, META_PROPERTIES, PartitionFile};
 use crate::format::meta_properties::MetaProperties;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::format::{leader_epoch_checkpoint, txn_index};
+use crate::format::txn_index;
 use crate::metadata::{ConfigKey, MetadataImage, PartitionImage, TopicImage};
 use crate::mirror::{
     CommittedRecords, FactFinding, FactSource, GROUPS_TOPIC, InternalTopic, InternalTopicContent, MirrorClusterFacts,
@@ -202,10 +200,11 @@ impl LogDirReader<'_> {
         };
         let topic = InternalTopic::of(&partition.topic)
             .filter(|topic| *topic != InternalTopic::Heartbeats || bytes <= MAX_HEARTBEATS);
+        let epochs = read_epoch_checkpoint(self.storage, path, limits::LEADER_EPOCHS).unwrap_or_default();
         let mut log = MirrorLogFacts {
             host: self.request.host.to_owned(),
             dir: path.display().to_string(),
-            leader_epoch: self.last_epoch(path),
+            leader_epoch: epochs.last().map(|entry| entry.epoch),
             log_start_offset: self.log_starts.get(partition).map_or(*first, |start| start.max(*first)),
             log_end_offset: *first,
             newest_timestamp: None,
@@ -257,20 +256,13 @@ impl LogDirReader<'_> {
         log.log_end_offset = reader.records.log_end_offset.unwrap_or(start);
         log.newest_timestamp = reader.records.newest_timestamp;
         for (file, text) in skipped {
-            self.finding(&path.join(file), text);
+            self.finding(&file, text);
         }
         if let Some(text) = content.decoding_problem() {
             self.finding(path, text);
         }
         log.content = Some(content);
         Ok(())
-    }
-
-    fn last_epoch(&self, path: &Path) -> Option<crate::terms::LeaderEpoch> {
-        let path = path.join(LEADER_EPOCH_CHECKPOINT);
-        let bytes = read_whole(self.storage, &path, limits::LEADER_EPOCHS.bytes()).ok()?;
-        let entries = leader_epoch_checkpoint::parse(&bytes).ok()?;
-        entries.last().map(|entry| entry.epoch)
     }
 
     fn finding(&mut self, path: &Path, text: impl Into<String>) {

@@ -2,9 +2,9 @@
 //! them.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer};
+use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer, ListedEntry};
 use crate::engine::retention::last_position_before;
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::file_name::{FileKind, PartitionFile};
@@ -25,7 +25,7 @@ impl RecordReader<'_> {
     /// Reads the segments of `dir` in order, and passes each committed record that has a key to `on_record`.
     ///
     /// A corrupt batch is skipped and reported. Bytes that cannot be framed as a batch end their segment. With
-    /// `tail`, only about that many bytes at the end of the log are read. Returns the file name and a message for each
+    /// `tail`, only about that many bytes at the end of the log are read. Returns the path and a message for each
     /// part that was skipped.
     pub(super) fn read(
         &mut self,
@@ -33,7 +33,7 @@ impl RecordReader<'_> {
         segments: &[(Offset, String)],
         tail: Option<u64>,
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
-    ) -> Result<Vec<(String, String)>, DiskError> {
+    ) -> Result<Vec<(PathBuf, String)>, DiskError> {
         let mut findings = vec![];
         let start = tail.and_then(|bytes| self.start_of_tail(dir, segments, bytes));
         let (first, mut position) = start.unwrap_or_default();
@@ -41,13 +41,14 @@ impl RecordReader<'_> {
             self.records.reaches(*base);
             position = position.max(self.skipped_heads.get(base).copied().unwrap_or(0));
             let on_batch: &mut OnBatch<'_> = &mut |framed, batch| self.records.push(framed, batch, on_record);
-            let skipped = each_batch_from(self.storage, &dir.join(name), position, self.manner, self.buffer, on_batch)?;
-            findings.extend(skipped.into_iter().map(|text| (name.clone(), text)));
+            let path = dir.join(name);
+            let skipped = each_batch(self.storage, &path, position, self.manner, self.buffer, on_batch)?;
+            findings.extend(skipped.into_iter().map(|text| (path.clone(), text)));
             position = 0;
         }
         if self.records.dropped() > 0 {
             let text = format!("skipped {} records of open transactions: too many to buffer", self.records.dropped());
-            findings.push((dir.display().to_string(), text));
+            findings.push((dir.to_owned(), text));
         }
         Ok(findings)
     }
@@ -73,13 +74,11 @@ pub(in crate::engine) fn segments_in(
     storage: &dyn Storage,
     dir: &Path,
 ) -> Result<Vec<(Offset, String, u64)>, DiskError> {
-    let listed = storage.list(dir)?.into_iter();
-    let mut segments: Vec<_> = listed
-        .filter_map(|entry| match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.name, entry.stat.len)),
-            _ => None,
-        })
-        .collect();
+    let segment = |entry: ListedEntry| {
+        let base = PartitionFile::parse(&entry.name).offset_if(FileKind::Log)?;
+        Some((base, entry.name, entry.stat.len))
+    };
+    let mut segments: Vec<_> = storage.list(dir)?.into_iter().filter_map(segment).collect();
     segments.sort_unstable();
     Ok(segments)
 }
@@ -87,21 +86,10 @@ pub(in crate::engine) fn segments_in(
 /// Receives one batch. An error describes what is wrong with it.
 pub(super) type OnBatch<'a> = dyn FnMut(Frame, &[u8]) -> Result<(), String> + 'a;
 
-/// Passes each batch of the segment at `path` to `on_batch`, and returns a message for each part that was skipped.
+/// Passes each batch of a segment from byte `start` on to `on_batch`. Returns a message for each skipped part.
 ///
 /// A batch that `on_batch` rejects is skipped. Bytes that cannot be framed as a batch end the segment.
 pub(in crate::engine) fn each_batch(
-    storage: &dyn Storage,
-    path: &Path,
-    manner: ReadOptions<'_>,
-    buffer: &mut WindowBuffer,
-    on_batch: &mut OnBatch<'_>,
-) -> Result<Vec<String>, DiskError> {
-    each_batch_from(storage, path, 0, manner, buffer, on_batch)
-}
-
-/// Works like [`each_batch`], from the batch at `start`.
-fn each_batch_from(
     storage: &dyn Storage,
     path: &Path,
     start: u64,

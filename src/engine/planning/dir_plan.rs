@@ -45,7 +45,7 @@ pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitio
 /// Builds the log dir plan of a recovery. It weakens the requested hand-over if a partition is left for Kafka to
 /// recover, and adjusts the partition plans to the hand-over that results.
 fn recovery_dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
-    let has_steps = partitions.iter().any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
+    let has_steps = partitions.iter().any(PartitionPlan::is_changed);
     let has_marker = facts.listing.has_marker();
     let removes_marker = has_marker && has_steps;
     // A clean log dir without steps keeps its marker and checkpoints. An empty one may be an unmounted volume.

@@ -3,7 +3,7 @@
 //! Each directory becomes either a *target*, which `plan_job` then scans, or a *settled* partition, which stays
 //! unchanged: for example a duplicate, the metadata log, or one that was not selected.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::path::PathBuf;
 
 use super::log_target::LogTarget;
@@ -18,13 +18,8 @@ use crate::plan::preflight::duplicates;
 use crate::plan::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
 use crate::terms::TopicPartition;
 
-/// The result of reading a log dir's top-level files.
-#[derive(Debug)]
-pub(in crate::engine) enum DirReading {
-    Facts(Box<DirFacts>),
-    /// The log dir cannot be planned, for this reason.
-    Failed(Finding),
-}
+/// A log dir's top-level files, or the reason why it cannot be planned.
+pub(in crate::engine) type DirReading = Result<DirFacts, Box<Finding>>;
 
 /// The partition directories of all log dirs.
 #[derive(Debug)]
@@ -43,7 +38,7 @@ pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading
     let mut targets = Vec::new();
     let mut settled = vec![Vec::new(); dirs.len()];
     for (index, (dir, plans)) in dirs.iter().zip(&mut settled).enumerate() {
-        let DirReading::Facts(facts) = dir else { continue };
+        let Ok(facts) = dir else { continue };
         for sub_dir in facts.listing.sub_dirs() {
             if matches!(sub_dir.parsed, DirName::Invalid | DirName::RemoteLogIndexCache) {
                 continue;
@@ -59,10 +54,7 @@ pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading
 }
 
 pub(in crate::engine) fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &DirFacts)> {
-    dirs.iter().enumerate().filter_map(|(index, dir)| match dir {
-        DirReading::Facts(facts) => Some((index, facts.as_ref())),
-        DirReading::Failed(_) => None,
-    })
+    dirs.iter().enumerate().filter_map(|(index, dir)| Some((index, dir.as_ref().ok()?)))
 }
 
 fn locations(dirs: &[DirReading]) -> Locations {
@@ -184,16 +176,18 @@ fn duplicate_text(spec: &PlanSpec, target: &LogTarget, others: &[(usize, String)
     format!("{} is also in {}, so the broker will not start", target.inputs.topic_partition, paths.join(" and "))
 }
 
-/// Maps the index of each duplicate log dir to the index of the first entry with the same real path.
-pub(in crate::engine) fn same_dirs(log_dirs: &[PathBuf]) -> BTreeMap<usize, usize> {
-    let mut seen: HashMap<PathBuf, usize> = HashMap::new();
-    let mut same = BTreeMap::new();
-    for (index, dir) in log_dirs.iter().enumerate() {
+/// Returns each log dir with the first earlier entry that has the same real path, if there is one.
+pub(in crate::engine) fn with_same_dir(log_dirs: &[PathBuf]) -> impl Iterator<Item = (&PathBuf, Option<&PathBuf>)> {
+    let mut seen = HashMap::new();
+    log_dirs.iter().map(move |dir| {
         let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone());
-        let first = *seen.entry(real).or_insert(index);
-        if first != index {
-            same.insert(index, first);
-        }
-    }
-    same
+        let first = seen.get(&real).copied();
+        seen.entry(real).or_insert(dir);
+        (dir, first)
+    })
+}
+
+/// Returns the log dirs without those that have the real path of an earlier one.
+pub(in crate::engine) fn distinct_dirs(log_dirs: &[PathBuf]) -> Vec<&PathBuf> {
+    with_same_dir(log_dirs).filter(|(_, first)| first.is_none()).map(|(dir, _)| dir).collect()
 }

@@ -66,8 +66,8 @@ pub(crate) fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Res
     let log_dirs = dirs.into_iter().zip(by_dir).zip(&spec.log_dirs);
     let log_dirs = log_dirs
         .map(|((dir, plans), path)| match dir {
-            DirReading::Failed(finding) => failed_dir_plan(path.clone(), finding),
-            DirReading::Facts(facts) => dir_plan(*facts, plans),
+            Err(finding) => failed_dir_plan(path.clone(), *finding),
+            Ok(facts) => dir_plan(facts, plans),
         })
         .collect();
     let plan = RecoveryPlan { hand_over: HandOver::None, ..spec.plan_of(PlanKind::Mend, log_dirs) };
@@ -75,10 +75,8 @@ pub(crate) fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Res
 }
 
 fn read_dir(storage: &dyn Storage, path: &Path) -> DirReading {
-    match DirFacts::read(storage, path) {
-        Ok(facts) => DirReading::Facts(Box::new(facts)),
-        Err(error) => DirReading::Failed(Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error())),
-    }
+    let facts = DirFacts::read(storage, path);
+    facts.map_err(|error| Box::new(Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error())))
 }
 
 /// Builds a log dir plan that leaves the checkpoints and the marker unchanged.
@@ -188,12 +186,9 @@ fn removal_steps(
     kinds: impl Iterator<Item = FileKind>,
 ) -> impl Iterator<Item = Step> {
     let entries = kinds.filter_map(move |kind| target.entry(&segment_file_name(base, kind)));
-    entries.map(|entry| Step {
-        file: entry.stamp.name.clone(),
-        action: StepAction::Remove { len: entry.stamp.len },
-        quarantine: Quarantine::Keep,
-        after_sync: true,
-        reason: "the next recovery rebuilds it from the log".to_owned(),
+    entries.map(|entry| {
+        let action = StepAction::Remove { len: entry.stamp.len };
+        Step::new(&entry.stamp.name, action, Quarantine::Keep, "the next recovery rebuilds it from the log").after_sync()
     })
 }
 

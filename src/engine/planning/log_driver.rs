@@ -11,14 +11,14 @@ use super::log_damage::{ReadFor, ScannedDamage};
 use super::log_target::LogTarget;
 use super::log_verify;
 use super::plan_spec::Reading;
-use super::scan_cache::{PartitionCache, ScanKey, lock};
+use super::scan_cache::{PartitionCache, ScanKey};
 use crate::disk::WindowBuffer;
 use crate::engine::job::worker_pool::WorkerPool;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
 use crate::engine::read::process_crash::SkippableSegment;
 use crate::engine::read::segment_file::{SegmentFile, read_epoch_checkpoint};
-use crate::engine::{EngineError, JobEvent};
+use crate::engine::{EngineError, JobEvent, lock};
 use crate::log::{
     CutSearch, Finding, FindingCode, FullReadReason, NextOffsetWalk, OffsetIndexSearch, ReplayedEvents, ScanStop,
     SegmentScan, Severity, Shortcut, SplitWalk, may_correct,

@@ -17,13 +17,13 @@ use std::time::{Duration, Instant};
 use super::dir_plan::{
     dir_plan, distrusted_marker, failed_dir_plan, foreign_dir_finding, same_dir_finding, stop_finding,
 };
-use super::discover::{DirReading, Discovered, discover_partitions, facts_of, same_dirs};
+use super::discover::{DirReading, Discovered, discover_partitions, facts_of, with_same_dir};
 use super::log_driver::PlanPool;
 use super::log_planner::{LogPlanner, has_left};
 use super::log_target::LogTarget;
 use super::plan_spec::{LogDirUse, PlanSpec, Reading};
 use super::reuse::{EarlierScan, Reusable};
-use super::scan_cache::{ScanCache, lock};
+use super::scan_cache::ScanCache;
 use crate::disk::{
     DiskAction, DiskError, ReadRateLimiter, RealStorage, Storage, VolumeSpace, WindowBuffer, become_idle_reader, cores,
 };
@@ -39,7 +39,7 @@ use crate::engine::store::damage_store::DamageStore;
 use crate::engine::store::plan_store::{DraftPlan, PlanStore};
 use crate::engine::store::scans::ScanStore;
 use crate::engine::store::skipped_store::SkippedStore;
-use crate::engine::{EngineError, JobEvent, Phase, Progress, StartupReader};
+use crate::engine::{EngineError, JobEvent, Phase, Progress, StartupReader, lock};
 use crate::format::file_name::{FileKind, META_PROPERTIES, segment_file_name};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
@@ -219,7 +219,7 @@ pub(crate) fn estimate_crash_reads(
 ) -> Option<u64> {
     /// A shortcut reads less than this fraction of a segment.
     const SAMPLE_DIVISOR: u64 = 20;
-    let read_dir = |path: &PathBuf| Some(DirReading::Facts(Box::new(DirFacts::read(storage, path).ok()?)));
+    let read_dir = |path: &PathBuf| DirFacts::read(storage, path).ok().map(Ok);
     let dirs: Vec<_> = spec.log_dirs.iter().map(read_dir).collect::<Option<_>>()?;
     let proof = CrashProof::new(witness);
     let mut unflushed = 0;
@@ -257,10 +257,7 @@ impl ScanJob<'_> {
         let is_limited = self.spec.is_live() && self.spec.reading != Reading::Structure;
         let default_threads = if is_limited { NonZeroUsize::new(cores()) } else { None };
         let threads = self.spec.threads.or(default_threads);
-        let volumes = dirs.iter().map(|dir| match dir {
-            DirReading::Facts(facts) => facts.volume.as_ref(),
-            DirReading::Failed(_) => None,
-        });
+        let volumes = dirs.iter().map(|dir| dir.as_ref().ok()?.volume.as_ref());
         let volumes = Volumes::of(volumes, threads);
         let earlier = self.sources.earlier.as_ref();
         let reusable = earlier.map_or_default(|earlier| Reusable::new(earlier, self.spec, &dirs));
@@ -300,13 +297,11 @@ impl ScanJob<'_> {
     }
 
     fn read_dirs(&self) -> Result<Vec<DirReading>, EngineError> {
-        let same = same_dirs(&self.spec.log_dirs);
         let mut dirs = Vec::with_capacity(self.spec.log_dirs.len());
-        for (index, path) in self.spec.log_dirs.iter().enumerate() {
+        for (path, first) in with_same_dir(&self.spec.log_dirs) {
             self.context.check()?;
-            let first = same.get(&index).and_then(|first| self.spec.log_dirs.get(*first));
             dirs.push(match first {
-                Some(first) => DirReading::Failed(same_dir_finding(first)),
+                Some(first) => Err(Box::new(same_dir_finding(first))),
                 None => self.read_dir(path),
             });
         }
@@ -316,7 +311,7 @@ impl ScanJob<'_> {
     fn read_dir(&self, path: &Path) -> DirReading {
         match DirFacts::read_with_recreated(self.storage, path, &self.sources.recreated) {
             Ok(facts) if self.sources.foreign_dirs.contains(&facts.path) && !facts.listing.is_empty() => {
-                DirReading::Failed(foreign_dir_finding(path))
+                Err(Box::new(foreign_dir_finding(path)))
             }
             Ok(mut facts) => {
                 facts.broker_user = self.sources.broker_user.clone().or_else(|| owner_of_meta(&facts));
@@ -329,12 +324,12 @@ impl ScanJob<'_> {
                     log_dir = ?path, shutdown = ?facts.stop, volume = ?facts.volume.as_ref().map(|volume| &volume.fs_type),
                     "Read a log dir"
                 );
-                DirReading::Facts(Box::new(facts))
+                Ok(facts)
             }
             Err(error) => {
                 let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error());
                 let next = "Check that the volume is mounted and that krescue has permission to read it.";
-                DirReading::Failed(finding.next(next))
+                Err(Box::new(finding.next(next)))
             }
         }
     }
@@ -489,15 +484,15 @@ impl ScanJob<'_> {
         for ((dir, path), (mut plans, settled)) in zip(zip(dirs, &self.spec.log_dirs), zip(planned, settled)) {
             plans.extend(settled);
             let plan = match dir {
-                DirReading::Failed(finding) => failed_dir_plan(path.clone(), finding),
-                DirReading::Facts(mut facts) => {
+                Err(finding) => failed_dir_plan(path.clone(), *finding),
+                Ok(mut facts) => {
                     if is_stopped {
                         let stopped = stop_finding(&facts, &plans);
                         facts.findings.extend(stopped);
                         let ours = obstacles.iter().filter(|(dir, _)| *dir == facts.path);
                         facts.findings.extend(ours.map(|(_, finding)| finding.clone()));
                     }
-                    dir_plan(self.spec, *facts, plans)
+                    dir_plan(self.spec, facts, plans)
                 }
             };
             for finding in plan.findings.iter().cloned() {

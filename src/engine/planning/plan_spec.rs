@@ -198,17 +198,11 @@ impl PlanSpec {
     /// Returns the plan that consists of `log_dirs`.
     pub(in crate::engine) fn plan_of(&self, act: PlanKind, log_dirs: Vec<LogDirPlan>) -> RecoveryPlan {
         RecoveryPlan {
-            schema: 1,
-            act,
-            kafka_version: self.kafka_version,
             version_source: self.version_source.clone(),
             is_version_guessed: self.is_version_guessed,
-            now: self.now,
             hand_over: self.hand_over,
             quarantine: self.quarantine.clone(),
-            undoes: None,
-            beside_broker: false,
-            log_dirs,
+            ..RecoveryPlan::new(act, self.kafka_version, self.now, log_dirs)
         }
     }
 }

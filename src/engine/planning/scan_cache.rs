@@ -9,8 +9,9 @@ use std::fmt;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use crate::engine::lock;
 use super::log_target::LogTarget;
 use crate::engine::read::segment_file::ValidBatches;
 use crate::engine::salvage::{DamageAssessment, SalvageInputs, SalvageResult};
@@ -144,10 +145,6 @@ impl<K, V> Drop for Memo<K, V> {
     fn drop(&mut self) {
         self.held.fetch_sub(*self.own.get_mut(), Ordering::Relaxed);
     }
-}
-
-pub(in crate::engine) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

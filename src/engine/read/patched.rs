@@ -6,8 +6,9 @@
 use std::collections::HashMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use crate::engine::lock;
 use crate::disk::{DiskError, DiskView, ReadAt, Storage};
 use crate::plan::StepContent;
 use crate::plan::salvage::RewritePart;
@@ -42,7 +43,7 @@ struct PatchedFile {
 
 impl PatchedFile {
     fn bytes(&self, start: u64, content: &StepContent) -> io::Result<Arc<[u8]>> {
-        let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut loaded = lock(&self.loaded);
         if let Some((_, bytes)) = loaded.as_ref().filter(|(at, _)| *at == start) {
             return Ok(Arc::clone(bytes));
         }

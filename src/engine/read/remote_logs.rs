@@ -105,7 +105,7 @@ impl MetadataPartition<'_> {
                 return Err("the inspection was canceled".to_owned());
             }
             let mut has_bad_batch = false;
-            let skipped = each_batch(storage, &dir.join(name), options, &mut buffer, &mut |_, batch| {
+            let skipped = each_batch(storage, &dir.join(name), 0, options, &mut buffer, &mut |_, batch| {
                 self.batch(batch).inspect_err(|_| has_bad_batch = true)
             });
             let skipped = skipped.map_err(|error| error.message())?;

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use super::dir_facts::{DirFacts, read_whole};
 use super::log_end::{SegmentTail, offsets_of_dir};
 use crate::disk::{DiskError, ReadOptions, Storage, WindowBuffer, map_while_waiting};
-use crate::engine::planning::discover::same_dirs;
+use crate::engine::planning::discover::distinct_dirs;
 use crate::engine::store::parallel::parallel_map;
 use crate::engine::store::scans::ScanStore;
 use crate::format::clean_shutdown::parse_broker_epoch;
@@ -57,13 +57,9 @@ pub(crate) fn read_follower_logs(
     storage: &dyn Storage,
     log_dirs: &[PathBuf],
 ) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
-    let same = same_dirs(log_dirs);
     let mut found = BTreeMap::new();
     let mut buffer = WindowBuffer::default();
-    for (index, path) in log_dirs.iter().enumerate() {
-        if same.contains_key(&index) {
-            continue;
-        }
+    for path in distinct_dirs(log_dirs) {
         let Ok(facts) = DirFacts::read(storage, path) else {
             continue;
         };
@@ -96,10 +92,9 @@ pub(crate) fn read_histories(
     storage: &dyn Storage,
     log_dirs: &[PathBuf],
 ) -> impl Fn(&TopicPartition) -> Option<ReplicaHistory> {
-    let same = same_dirs(log_dirs);
+    let log_dirs = distinct_dirs(log_dirs);
     move |partition| {
-        let distinct = (log_dirs.iter().enumerate()).filter(|(at, _)| !same.contains_key(at));
-        let dirs = distinct.map(|(_, dir)| dir.join(partition.to_string()));
+        let dirs = log_dirs.iter().map(|dir| dir.join(partition.to_string()));
         let mut dirs = dirs.filter(|dir| storage.stat(dir).is_ok());
         let dir = dirs.next()?;
         if dirs.next().is_some() {

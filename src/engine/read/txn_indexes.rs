@@ -293,7 +293,7 @@ fn skip_recovered(
 
 /// Returns the modification time of a top-level file, in ns.
 fn written_at(dir: &LogDirPlan, name: &str) -> Option<i64> {
-    Some(dir.stamps.iter().find(|stamp| stamp.name == name)?.mtime_ns)
+    Some(dir.stamp(name)?.mtime_ns)
 }
 
 /// Returns the partition dir and the base offset of each segment that an applied recovery has read.

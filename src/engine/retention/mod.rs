@@ -15,19 +15,19 @@ mod segment_age;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use self::log_facts::{GapCheck, LogContext, PartitionFiles, log_facts};
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::job::worker_pool::Volumes;
-use crate::engine::planning::discover::same_dirs;
+use crate::engine::planning::discover::distinct_dirs;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::{EngineError, LogDirUse};
 use crate::format::file_name::{CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::StopState;
 use crate::plan::retention::{CheckpointTimes, LogFacts, LogRole};
-use crate::terms::{Offset, Order, Timestamp, TopicPartition};
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 pub(crate) use cleaned_part::{
     TombstoneSearch, read_cleaner_checkpoint, read_kept_share, read_key_sample, read_tombstones,
@@ -75,7 +75,6 @@ pub struct RetentionReading {
 
 /// One partition dir to read.
 struct PartitionToRead {
-    dir_index: usize,
     log_dir: PathBuf,
     dir_name: String,
     context: LogContext,
@@ -107,12 +106,8 @@ pub(crate) fn read_retention_with_times<'a>(
 ) -> Result<(RetentionReading, Vec<Vec<Timestamp>>), EngineError> {
     let mut reading = RetentionReading::default();
     let mut write_times = Vec::new();
-    let same = same_dirs(&spec.log_dirs);
     let mut dirs = Vec::new();
-    for (index, path) in spec.log_dirs.iter().enumerate() {
-        if same.contains_key(&index) {
-            continue;
-        }
+    for path in distinct_dirs(&spec.log_dirs) {
         match DirFacts::read(storage, path) {
             Ok(facts) => dirs.push(facts),
             Err(error) => {
@@ -124,7 +119,7 @@ pub(crate) fn read_retention_with_times<'a>(
     let volumes = Volumes::of(dirs.iter().map(|facts| facts.volume.as_ref()), spec.threads);
     let mut targets = Vec::new();
     for (index, facts) in dirs.iter().enumerate() {
-        targets.extend(targets_of(spec, index, facts));
+        targets.extend(targets_of(spec, facts).map(|target| (index, target)));
         let findings = facts.findings.iter().cloned();
         reading.findings.extend(findings.map(|finding| (facts.path.clone(), finding)));
         let times = CheckpointTimes {
@@ -142,27 +137,19 @@ pub(crate) fn read_retention_with_times<'a>(
     };
     let files = PartitionFiles { storage, pace: &pace, is_live, is_wanted };
     let earlier: HashMap<_, _> = earlier.iter().map(|log| ((&log.log_dir, &log.dir_name), *log)).collect();
-    let done = Mutex::new(Vec::with_capacity(targets.len()));
-    let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();
-    let read = |number: usize| -> Result<(), EngineError> {
+    let results = volumes.map_logs(&targets, |_, target| {
         if !is_wanted() {
             return Err(EngineError::Cancelled);
         }
-        let Some(target) = targets.get(number) else { return Ok(()) };
-        let PartitionToRead { log_dir: dir, dir_name: name, context, .. } = target;
-        let result = storage.list(&dir.join(name)).map(|listed| {
+        let PartitionToRead { log_dir: dir, dir_name: name, context } = target;
+        Ok(storage.list(&dir.join(name)).map(|listed| {
             let newest = listed.iter().map(|entry| entry.stat.mtime_ns).max();
             let frontier = frontier(&context.topic_partition, name);
             let earlier = earlier.get(&(dir, name)).copied();
             (log_facts(&files, dir, name, &listed, context.clone(), frontier, earlier), newest.map(Timestamp::from_ns))
-        });
-        done.lock().unwrap_or_else(PoisonError::into_inner).push((number, target, result));
-        Ok(())
-    };
-    volumes.for_each_log(&numbers, read)?;
-    let mut done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
-    done.order_by_key(|(number, ..)| *number);
-    for (_, target, result) in done {
+        }))
+    })?;
+    for ((_, target), result) in targets.iter().zip(results) {
         match result {
             Ok(((log, written), newest)) => {
                 reading.newest_write = reading.newest_write.max(newest);
@@ -181,11 +168,7 @@ pub(crate) fn read_retention_with_times<'a>(
 }
 
 /// Returns the directories that Kafka's retention visits: current and future logs, but not deleted or stray ones.
-fn targets_of<'a>(
-    spec: &'a RetentionSpec,
-    dir_index: usize,
-    facts: &'a DirFacts,
-) -> impl Iterator<Item = PartitionToRead> + 'a {
+fn targets_of<'a>(spec: &'a RetentionSpec, facts: &'a DirFacts) -> impl Iterator<Item = PartitionToRead> + 'a {
     facts.listing.sub_dirs().filter_map(move |sub_dir| {
         let (partition, role) = match &sub_dir.parsed {
             DirName::Normal(partition) => (partition, LogRole::Current),
@@ -197,7 +180,6 @@ fn targets_of<'a>(
             return None;
         }
         Some(PartitionToRead {
-            dir_index,
             log_dir: facts.path.clone(),
             dir_name: sub_dir.name.clone(),
             context: context_of(spec, facts, partition, role),

@@ -99,10 +99,7 @@ impl LogFactsReader<'_> {
         let snapshots = listed
             .iter()
             .filter(|entry| entry.stat.kind == DiskEntryKind::File && entry.is_utf8)
-            .filter_map(|entry| match PartitionFile::parse(&entry.name) {
-                PartitionFile::Segment { offset, kind: FileKind::Snapshot } => Some((offset, entry)),
-                _ => None,
-            });
+            .filter_map(|entry| Some((PartitionFile::parse(&entry.name).offset_if(FileKind::Snapshot)?, entry)));
         // Kafka deletes a snapshot that is past the log end offset.
         let snapshots = snapshots.filter(|(offset, _)| log_end.is_none_or(|end| *offset <= end));
         let (since, entries, written_ns) = match snapshots.max_by_key(|(offset, _)| *offset) {

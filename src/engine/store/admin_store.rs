@@ -104,20 +104,19 @@ impl AdminStore {
     pub(crate) fn save(&self, plan: &AdminPlan) -> Result<(), EngineError> {
         let AdminPlan { hash, kind, loss, retained, .. } = plan;
         let pruned = |folder| {
-            let dir = self.dir.join(folder);
-            prune_admin_plans(&dir);
-            dir
+            prune_admin_plans(&self.dir.join(folder));
+            self.file(folder, hash)
         };
         match kind {
             AdminPlanKind::Single(_) => {
-                let plans = pruned(PLANS);
-                let losses = pruned(LOSSES);
-                write(&plans, hash, kind)?;
-                write(&losses, hash, loss)
+                let plan_file = pruned(PLANS);
+                let loss_file = pruned(LOSSES);
+                write(&plan_file, kind)?;
+                write(&loss_file, loss)
             }
-            AdminPlanKind::Task(_) => write(&pruned(TASK_PLANS), hash, &(kind, loss)),
+            AdminPlanKind::Task(_) => write(&pruned(TASK_PLANS), &(kind, loss)),
             AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } | AdminPlanKind::Deletions { .. } => {
-                write(&pruned(COMBINED_PLANS), hash, &(kind, loss, retained))
+                write(&pruned(COMBINED_PLANS), &(kind, loss, retained))
             }
         }
     }
@@ -178,13 +177,13 @@ impl AdminStore {
             plan: change.clone(),
             before: before.to_vec(),
         };
-        write(&self.dir.join(ACTIVE), &active.hash, &active)
+        write(&self.file(ACTIVE, &active.hash), &active)
     }
 
     /// Like [`Self::keep_old_values`], for a part of a combined plan.
     pub(crate) fn keep_part(&self, change: ActiveChange, combination: &Combination) -> Result<(), EngineError> {
         let saved = SavedChange { change, lasting: false, combination: Some(combination.clone()) };
-        write(&self.dir.join(ACTIVE), &saved.change.hash, &saved)
+        write(&self.file(ACTIVE, &saved.change.hash), &saved)
     }
 
     /// Returns what else the plan has changed that the active change `hash` was a part of.
@@ -253,7 +252,7 @@ impl AdminStore {
         for hash in plan.parts().iter().map(AdminChange::hash) {
             let mut saved: SavedChange = read(&self.file(ACTIVE, &hash))?;
             saved.lasting = true;
-            write(&self.dir.join(ACTIVE), &hash, &saved)?;
+            write(&self.file(ACTIVE, &hash), &saved)?;
         }
         Ok(())
     }
@@ -292,10 +291,8 @@ impl AdminStore {
     }
 
     pub(crate) fn set_orders(&self, cluster: Option<&str>, orders: &[ReplicaOrder]) -> Result<(), EngineError> {
-        if orders.is_empty() {
-            return remove(&self.file(ORDERS, &cluster_key(cluster)));
-        }
-        write(&self.dir.join(ORDERS), &cluster_key(cluster), &orders)
+        let path = self.file(ORDERS, &cluster_key(cluster));
+        if orders.is_empty() { remove(&path) } else { write(&path, &orders) }
     }
 
     pub(crate) fn resets(&self, cluster: Option<&str>) -> Result<Vec<CommitReset>, EngineError> {
@@ -306,7 +303,7 @@ impl AdminStore {
         resets.extend(self.resets(cluster)?);
         resets.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
         resets.dedup_by(|a, b| (&a.group, &a.partition) == (&b.group, &b.partition));
-        write(&self.dir.join(RESETS), &cluster_key(cluster), &resets)
+        write(&self.file(RESETS, &cluster_key(cluster)), &resets)
     }
 
     /// Returns the throttles that were not removed yet.
@@ -344,12 +341,12 @@ fn find_hash(plans: &Path, prefix: &str) -> Result<String, EngineError> {
 }
 
 /// Writes a value as JSON, atomically and durably.
-pub(super) fn write(dir: &Path, name: &str, value: &impl Serialize) -> Result<(), EngineError> {
+pub(super) fn write(path: &Path, value: &impl Serialize) -> Result<(), EngineError> {
+    let dir = path.parent().unwrap_or(path);
     create_dirs(dir)?;
-    let path = dir.join(format!("{name}.json"));
-    let failed = |error| DiskError::new(DiskAction::Write, &path, error);
+    let failed = |error| DiskError::new(DiskAction::Write, path, error);
     let bytes = serde_json::to_vec(value).map_err(|error| failed(error.into()))?;
-    files::replace(&path, &bytes, files::PRIVATE).map_err(failed)?;
+    files::replace(path, &bytes, files::PRIVATE).map_err(failed)?;
     Ok(sync_dir(dir)?)
 }
 
@@ -401,8 +398,7 @@ pub(crate) struct SavedThrottle {
 /// The exclusive right to balance one broker and to change its throttle. It ends with the process.
 #[derive(Debug)]
 pub(crate) struct BalanceLock {
-    dir: PathBuf,
-    key: String,
+    throttle_file: PathBuf,
     _file: File,
 }
 
@@ -412,30 +408,24 @@ impl BalanceLock {
         let dir = AdminStore::new(state_dir).dir.join(THROTTLES);
         create_dirs(&dir)?;
         let cluster = cluster_key(cluster_id);
-        let key = format!("{cluster:.16}-{broker}");
-        let path = dir.join(format!("{key}.lock"));
-        let file = files::append(&path);
-        let file = file.map_err(DiskError::of(DiskAction::Create, &path))?;
+        let path = dir.join(format!("{cluster:.16}-{broker}.lock"));
+        let file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
         match file.try_lock() {
-            Ok(()) => Ok(Some(Self { dir, key, _file: file })),
+            Ok(()) => Ok(Some(Self { throttle_file: path.with_extension("json"), _file: file })),
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(error)) => Err(DiskError::new(DiskAction::Lock, &path, error).into()),
         }
     }
 
     pub(crate) fn saved(&self) -> Result<Option<SavedThrottle>, EngineError> {
-        read_if_there(&self.path())
+        read_if_there(&self.throttle_file)
     }
 
     pub(crate) fn save(&self, throttle: &SavedThrottle) -> Result<(), EngineError> {
-        write(&self.dir, &self.key, throttle)
+        write(&self.throttle_file, throttle)
     }
 
     pub(crate) fn forget(&self) -> Result<(), EngineError> {
-        remove(&self.path())
-    }
-
-    fn path(&self) -> PathBuf {
-        self.dir.join(format!("{}.json", self.key))
+        remove(&self.throttle_file)
     }
 }

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use super::admin_store::{read, write};
 use crate::engine::EngineError;
 
-const NAME: &str = "metadata-backup-dirs";
+const FILE: &str = "metadata-backup-dirs.json";
 const MAX_DIRS: usize = 8;
 
 /// Returns the directories, the last used one first.
 pub(crate) fn backup_dirs(state_dir: &Path) -> Vec<PathBuf> {
-    read(&state_dir.join(format!("{NAME}.json"))).unwrap_or_default()
+    read(&state_dir.join(FILE)).unwrap_or_default()
 }
 
 /// Records `dir`, which must be absolute.
@@ -22,5 +22,5 @@ pub(crate) fn remember_backup_dir(state_dir: &Path, dir: PathBuf) -> Result<(), 
     dirs.retain(|known_dir| *known_dir != dir);
     dirs.insert(0, dir);
     dirs.truncate(MAX_DIRS);
-    write(state_dir, NAME, &dirs)
+    write(&state_dir.join(FILE), &dirs)
 }

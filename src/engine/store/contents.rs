@@ -18,11 +18,11 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use super::plan_store::{DraftFolder, PlanStore};
 use crate::disk::{DiskAction, DiskError, files};
-use crate::engine::EngineError;
+use crate::engine::{EngineError, lock};
 use crate::engine::read::patched::ContentLookup;
 use crate::log::RebuiltIndex;
 use crate::plan::{PartitionPlan, StepAction, StepContent, hex, sha256};
@@ -71,7 +71,7 @@ impl PlanContents {
         let RebuiltIndex::Stored { sha256, .. } = index else {
             return true;
         };
-        let spilled = self.spilled.lock().unwrap_or_else(PoisonError::into_inner);
+        let spilled = lock(&self.spilled);
         self.discards || spilled.contains(sha256)
     }
 
@@ -85,7 +85,7 @@ impl PlanContents {
         self.spill(&mut content);
         match content.bytes {
             None => {
-                let mut spilled = self.spilled.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut spilled = lock(&self.spilled);
                 spilled.insert(content.sha256.clone());
                 RebuiltIndex::Stored { len, sha256: content.sha256 }
             }
@@ -109,7 +109,7 @@ impl PlanContents {
             if let Some(bytes) = &content.bytes {
                 return Ok(Arc::clone(bytes));
             }
-            let staging = staging.lock().unwrap_or_else(PoisonError::into_inner);
+            let staging = lock(&staging);
             let pack = &staging.as_ref().ok_or(io::ErrorKind::NotFound)?.pack;
             pack.unchecked_bytes(content).map_err(|error| io::Error::other(FileError::from(error)))
         })
@@ -128,7 +128,7 @@ impl PlanContents {
 
     /// Returns what was spilled.
     pub(in crate::engine) fn into_staging(self) -> Option<DraftFolder> {
-        self.staging.lock().unwrap_or_else(PoisonError::into_inner).take()
+        lock(&self.staging).take()
     }
 
     /// Moves a content's bytes to the state dir. They stay in memory if that fails.
@@ -141,7 +141,7 @@ impl PlanContents {
         if content.bytes.is_none() {
             return;
         }
-        let mut staging = self.staging.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut staging = lock(&self.staging);
         if staging.is_none() {
             *staging = store.stage().ok();
         }
@@ -210,7 +210,7 @@ impl ContentPack {
         let Some(bytes) = content.bytes.take() else {
             return Ok(());
         };
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         if state.extents.contains_key(&content.sha256) {
             return Ok(());
         }
@@ -243,7 +243,7 @@ impl ContentPack {
 
     /// Returns a content's bytes for the planning that has just stored them. Never write these to a log dir.
     fn unchecked_bytes(&self, content: &StepContent) -> Result<Arc<[u8]>, EngineError> {
-        let place = self.state.lock().unwrap_or_else(PoisonError::into_inner).extents.get(&content.sha256).copied();
+        let place = lock(&self.state).extents.get(&content.sha256).copied();
         let (start, len) = place.ok_or_else(|| self.damaged(content, "missing"))?;
         let size = usize::try_from(len).map_err(|_| self.damaged(content, "too large"))?;
         let mut bytes: Arc<[u8]> = std::iter::repeat_n(0, size).collect();

@@ -14,21 +14,19 @@ use crate::engine::EngineError;
 
 #[derive(Debug)]
 pub(crate) struct LossStore {
-    dir: PathBuf,
-    name: String,
+    path: PathBuf,
 }
 
 impl LossStore {
     pub(crate) fn new(state_dir: &Path, log_dirs: &[PathBuf]) -> Self {
-        Self { dir: state_dir.join("losses"), name: format!("logged-{}", key_of(log_dirs)) }
+        Self { path: state_dir.join(format!("losses/logged-{}.json", key_of(log_dirs))) }
     }
 
     pub(crate) fn read<T: DeserializeOwned>(&self) -> Result<Vec<T>, EngineError> {
-        let path = self.dir.join(format!("{}.json", self.name));
-        if path.exists() { read(&path) } else { Ok(Vec::new()) }
+        if self.path.exists() { read(&self.path) } else { Ok(Vec::new()) }
     }
 
     pub(crate) fn replace(&self, losses: &[impl Serialize]) -> Result<(), EngineError> {
-        write(&self.dir, &self.name, &losses)
+        write(&self.path, &losses)
     }
 }

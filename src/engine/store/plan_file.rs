@@ -291,17 +291,8 @@ mod tests {
             ..LogDirPlan::empty(format!("/data{number}").into())
         };
         RecoveryPlan {
-            schema: 1,
-            act: PlanKind::Recover,
-            kafka_version: KafkaVersion::NEWEST_KNOWN,
-            version_source: String::new(),
-            is_version_guessed: false,
-            now: Timestamp(0),
             hand_over: HandOver::Verify,
-            quarantine: None,
-            undoes: None,
-            beside_broker: false,
-            log_dirs: counts.iter().enumerate().map(dir).collect(),
+            ..RecoveryPlan::new(PlanKind::Recover, KafkaVersion::NEWEST_KNOWN, Timestamp(0), counts.iter().enumerate().map(dir).collect())
         }
     }
 

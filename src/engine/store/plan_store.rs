@@ -44,18 +44,18 @@ use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, StepAction, StepContent
 
 const PLAN: &str = "plan.jsonl.lz4";
 const CONTENTS: &str = "contents";
-const LOSS: &str = "loss";
+const LOSS: &str = "loss.json";
 pub(super) const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
 
 /// Makes temporary names unique between threads.
 static NEXT_TEMP_NUMBER: AtomicU64 = AtomicU64::new(0);
 
-const OUTLINE: &str = "outline";
+const OUTLINE: &str = "outline.json";
 /// A plan with fewer routine partitions is read as quickly as its outline.
 const MIN_ROUTINE: usize = 500;
 
-const SCANNED: &str = "scanned";
+const SCANNED: &str = "scanned.json";
 
 /// A plan that is not stored yet, with the file contents that its steps write.
 #[derive(Debug)]
@@ -226,7 +226,7 @@ impl PlanStore {
     /// Stores the loss account that was shown with a plan. The hash does not cover it, because it depends on the time and
     /// on the other brokers.
     pub(crate) fn save_loss(&self, hash: &str, loss: &LossAccount) -> Result<(), EngineError> {
-        admin_store::write(&self.plans.join(hash), LOSS, loss)
+        admin_store::write(&self.plans.join(hash).join(LOSS), loss)
     }
 
     /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
@@ -245,7 +245,7 @@ impl PlanStore {
 
     /// Reads a file beside the plan `hash`; `None` if it is missing or damaged.
     fn side_file<T: DeserializeOwned>(&self, hash: &str, name: &str) -> Option<T> {
-        serde_json::from_slice(&std::fs::read(self.plans.join(hash).join(format!("{name}.json"))).ok()?).ok()
+        serde_json::from_slice(&std::fs::read(self.plans.join(hash).join(name)).ok()?).ok()
     }
 
     /// Returns the stored plan whose hash begins with `prefix`, at least 8 hex digits of any case.
@@ -325,7 +325,7 @@ impl PlanStore {
         let (routine, others) =
             outline.iter().fold((0, 0), |sum, dir| (sum.0 + dir.routine.len(), sum.1 + dir.others.len()));
         if routine >= MIN_ROUTINE.max(others) {
-            let _ = admin_store::write(&self.plans.join(&stored.hash), OUTLINE, &outline);
+            let _ = admin_store::write(&self.plans.join(&stored.hash).join(OUTLINE), &outline);
         }
     }
 
@@ -354,7 +354,7 @@ impl PlanStore {
         }
         let folder = self.plans.join(&stored.hash);
         let contents = change_time(&folder.join(CONTENTS));
-        admin_store::write(&folder, SCANNED, &ChangeTimes { contents, segments })
+        admin_store::write(&folder.join(SCANNED), &ChangeTimes { contents, segments })
     }
 
     fn changed_segment(&self, hash: &str) -> Option<PathBuf> {

@@ -17,7 +17,7 @@ use crate::engine::EngineError;
 use crate::plan::{PendingLimit, RunRecord};
 
 const DIR: &str = "routes";
-const LIMITS: &str = "limits";
+const LIMITS: &str = "limits.json";
 
 #[derive(Serialize, Deserialize)]
 struct SavedLimit {
@@ -54,7 +54,7 @@ impl RouteStore {
         let saved =
             |limit: &PendingLimit| SavedLimit { cluster_id: cluster_id.map(str::to_owned), limit: limit.clone() };
         all.extend(limits.iter().map(saved));
-        write(&self.dir, LIMITS, &all)
+        write(&self.dir.join(LIMITS), &all)
     }
 
     /// Forgets the limit of `topic`. Returns whether it had one.
@@ -62,31 +62,31 @@ impl RouteStore {
         let mut all = self.saved_limits()?;
         let had_limit = all.extract_if(.., |saved| saved.is_for(cluster_id, topic)).count() > 0;
         if had_limit {
-            write(&self.dir, LIMITS, &all)?;
+            write(&self.dir.join(LIMITS), &all)?;
         }
         Ok(had_limit)
     }
 
     /// Returns the record of an unfinished run. It only informs, so one that cannot be read counts as none.
     pub(crate) fn run(&self, log_dirs: &[PathBuf]) -> Option<RunRecord> {
-        read(&self.path(&run_name(log_dirs))).ok()
+        read(&self.run_file(log_dirs)).ok()
     }
 
     pub(crate) fn keep_run(&self, log_dirs: &[PathBuf], record: &RunRecord) -> Result<(), EngineError> {
-        write(&self.dir, &run_name(log_dirs), record)
+        write(&self.run_file(log_dirs), record)
     }
 
     pub(crate) fn end_run(&self, log_dirs: &[PathBuf]) -> Result<(), EngineError> {
-        remove(&self.path(&run_name(log_dirs)))
+        remove(&self.run_file(log_dirs))
     }
 
     fn saved_limits(&self) -> Result<Vec<SavedLimit>, EngineError> {
-        let path = self.path(LIMITS);
+        let path = self.dir.join(LIMITS);
         if path.exists() { read(&path) } else { Ok(Vec::new()) }
     }
 
-    fn path(&self, name: &str) -> PathBuf {
-        self.dir.join(format!("{name}.json"))
+    fn run_file(&self, log_dirs: &[PathBuf]) -> PathBuf {
+        self.dir.join(format!("run-{}.json", key_of(log_dirs)))
     }
 }
 
@@ -94,10 +94,6 @@ impl SavedLimit {
     fn is_for(&self, cluster_id: Option<&str>, topic: &str) -> bool {
         self.cluster_id.as_deref() == cluster_id && self.limit.topic == topic
     }
-}
-
-fn run_name(log_dirs: &[PathBuf]) -> String {
-    format!("run-{}", key_of(log_dirs))
 }
 
 /// Returns the part of a file name that tells the brokers of one state dir apart.

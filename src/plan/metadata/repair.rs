@@ -344,13 +344,7 @@ impl MetadataDraft {
         if self.findings.iter().any(|finding| finding.code == FindingCode::ControllerAway) {
             reason.push_str(", and silent controllers count as stopped");
         }
-        let step = |file: &str, action| Step {
-            file: file.to_owned(),
-            action,
-            quarantine: Quarantine::Keep,
-            after_sync: false,
-            reason: reason.clone(),
-        };
+        let step = |file: &str, action| Step::new(file, action, Quarantine::Keep, &reason);
         let write =
             |file: &str, bytes| step(file, StepAction::Write { content: StepContent::new(bytes), replaces: len(file) });
         let mut steps = Vec::new();

@@ -100,16 +100,9 @@ fn dir_fix(user: &StartupUser, refused: &Denied<'_>) -> Fix {
 }
 
 fn step(user: &StartupUser, refused: &Denied<'_>) -> Fix {
-    Fix::Log(Step {
-        file: refused.name.to_owned(),
-        action: StepAction::SetOwner {
-            from: Box::new(owner_of(refused.access)),
-            to: Box::new(repaired_owner(user, refused)),
-        },
-        quarantine: Quarantine::Regenerable,
-        after_sync: false,
-        reason: REASON.to_owned(),
-    })
+    let from = Box::new(owner_of(refused.access));
+    let to = Box::new(repaired_owner(user, refused));
+    Fix::Log(Step::new(refused.name, StepAction::SetOwner { from, to }, Quarantine::Regenerable, REASON))
 }
 
 /// Reports each log dir and partition with a file that the broker's user cannot use, and the fix that changes its

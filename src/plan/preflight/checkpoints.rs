@@ -282,13 +282,9 @@ fn with_rebuild(problem: Problem, log: &PartitionFacts, bytes: &[u8], len: u64, 
     let epochs = counted(entries.len(), "epoch");
     let next = format!("Run {command} to rebuild the file from the batches ({epochs}). {NOT_EMPTIED}");
     let content = StepContent::new(leader_epoch_checkpoint::encode(&entries));
-    problem.next(next).fix([Fix::Log(Step {
-        file: LEADER_EPOCH_CHECKPOINT.to_owned(),
-        action: StepAction::Write { content, replaces: Some(len) },
-        quarantine: Quarantine::Keep,
-        after_sync: true,
-        reason: format!("{why}; rewritten from the batches"),
-    })])
+    let action = StepAction::Write { content, replaces: Some(len) };
+    let step = Step::new(LEADER_EPOCH_CHECKPOINT, action, Quarantine::Keep, &format!("{why}; rewritten from the batches"));
+    problem.next(next).fix([Fix::Log(step.after_sync())])
 }
 
 /// Returns the entries of the complete, valid lines.

@@ -9,10 +9,7 @@ use super::problem::{Fix, Problem};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
 use crate::plan::loss::ACCEPTED_LOSSES;
 use crate::plan::preflight::checkpoints::CHECKPOINTS;
-use crate::plan::{
-    DirRepair, FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, SegmentSummary, Step, StopState,
-    Verdict,
-};
+use crate::plan::{DirRepair, FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, SegmentSummary, Step, StopState, Verdict};
 use crate::terms::Order;
 
 /// The parts of a fix plan that do not come from the problems.
@@ -27,17 +24,10 @@ pub(crate) struct FixInputs {
 impl FixInputs {
     pub(crate) fn into_plan(self, kind: PlanKind, facts: &StartupFacts, log_dirs: Vec<LogDirPlan>) -> RecoveryPlan {
         RecoveryPlan {
-            schema: 1,
-            act: kind,
-            kafka_version: facts.version,
             version_source: self.version_source,
             is_version_guessed: self.is_version_guessed,
-            now: facts.now,
-            hand_over: HandOver::None,
             quarantine: self.quarantine,
-            undoes: None,
-            beside_broker: false,
-            log_dirs,
+            ..RecoveryPlan::new(kind, facts.version, facts.now, log_dirs)
         }
     }
 }

@@ -74,13 +74,9 @@ pub(super) fn write_metadata(facts: &StartupFacts, log: &PartitionFacts) -> Opti
     let topic_id = expected_topic_id(facts, log)?;
     let content = PartitionMetadataFile { version: 0, topic_id }.encode();
     let replaces = log.metadata.bytes().map(|bytes| bytes.len() as u64);
-    Some(Fix::Log(Step {
-        file: PARTITION_METADATA.to_owned(),
-        action: StepAction::Write { content: StepContent::new(content), replaces },
-        quarantine: Quarantine::Keep,
-        after_sync: true,
-        reason: "topic id from the cluster metadata on this host".to_owned(),
-    }))
+    let action = StepAction::Write { content: StepContent::new(content), replaces };
+    let reason = "topic id from the cluster metadata on this host";
+    Some(Fix::Log(Step::new(PARTITION_METADATA, action, Quarantine::Keep, reason).after_sync()))
 }
 
 /// Reports segments that are too large, emptied or missing.

@@ -32,8 +32,7 @@ use proof::ScannedPrefix;
 use record::{MAX_RECORD_BYTES, RecordEnd, ScanCheckpoint, ScanRecord, read_record};
 
 use crate::disk::{DiskError, FileVersion, ReadTally, Storage, WINDOW, mount_identity};
-use crate::engine::Reading;
-use crate::engine::planning::scan_cache::lock;
+use crate::engine::{Reading, lock};
 use crate::log::{Finding, SavedMark, SegmentLimits, SegmentScan, SegmentScanner};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::saved_scan::{CrashReads, SavedScanUse, UnusedReason};
