@@ -9,9 +9,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cleanup::summary;
-use super::partition_text::{MAX_NAMES, names_text};
+use super::partition_text::{MAX_NAMES, names_text, partition_count};
 use super::plan_line::{PlanLine, Tone, line};
-use super::text::{self, capitalized, plural};
+use super::text::{self, bytes, capitalized, duration, plural};
 use crate::format::quantity::short_list;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{
@@ -19,7 +19,6 @@ use crate::plan::loss::{
     OtherCopies, RecordState, Unchecked,
 };
 use crate::present::confirm::class_label;
-use crate::present::text::{bytes, duration};
 use crate::terms::{CommandLine, Order};
 
 const NO_HIGH_WATERMARK: &str = "Whether the partitions without a checkpointed high watermark have lost their ends.";
@@ -47,8 +46,7 @@ pub(crate) fn count_text(count: Count) -> String {
 /// Returns the sum of `entries`. A lower bound is followed by the upper bounds that it leaves out.
 fn total_text(entries: &[&LossEntry]) -> String {
     let total = Count::total(entries.iter().copied());
-    let bounded = entries.iter().copied();
-    let bounded = Count::total(bounded.filter(|entry| matches!(entry.count, Count::AtMost(_))));
+    let bounded = Count::total(entries.iter().copied().filter(|entry| matches!(entry.count, Count::AtMost(_))));
     match (total, bounded) {
         (Count::AtLeast(_), Count::AtMost(more)) => {
             format!("{}, and up to {} more,", count_text(total), text::count(more))
@@ -125,9 +123,7 @@ fn partitions_of(entries: &[&LossEntry]) -> String {
     let mut names = sizes.keys().copied().collect::<Vec<_>>();
     names.order_by_key(|name| Reverse(sizes.get(name)));
     match names.as_slice() {
-        [largest, rest @ ..] if names.len() > MAX_NAMES => {
-            format!("{largest} and {} other partitions", rest.len())
-        }
+        [largest, rest @ ..] if names.len() > MAX_NAMES => format!("{largest} and {} other partitions", rest.len()),
         names => names_text(names),
     }
 }
@@ -229,11 +225,9 @@ fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
     let mut lines = Vec::new();
     for of_cause in account.entries.chunk_by(|a, b| a.cause == b.cause) {
         let entries: Vec<_> = of_cause.iter().collect();
-        let Some(cause) = of_cause.first().map(|entry| entry.cause) else {
-            continue;
-        };
+        let Some(cause) = of_cause.first().map(|entry| entry.cause) else { continue };
         let (expired, others): (Vec<_>, Vec<_>) =
-            (of_cause.iter()).partition(|entry| entry.state == RecordState::Expired);
+            of_cause.iter().partition(|entry| entry.state == RecordState::Expired);
         let what = capitalized(&match (others.as_slice(), expired.as_slice()) {
             ([], all) | (all, []) => entries_text(all),
             (others, expired) => format!("{}, and {}", entries_text(others), entries_text(expired)),
@@ -242,18 +236,16 @@ fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
             LossCause::OtherBrokers => continue,
             LossCause::Plan | LossCause::AlreadyLost => format!("{what}."),
             LossCause::StartupRecovery => format!("{what}, at the next startup."),
-            LossCause::StartupTruncation
-                if account.unchecked.contains(&Unchecked::Batches)
-                    && matches!(Count::total(of_cause), Count::AtMost(_)) =>
-            {
-                format!("{what}, to follow the leader after startup. Counted by offsets only.")
+            LossCause::StartupTruncation => {
+                let is_bound = matches!(Count::total(of_cause), Count::AtMost(_));
+                let is_estimate = is_bound && account.unchecked.contains(&Unchecked::Batches);
+                let remark = if is_estimate { " Counted by offsets only." } else { "" };
+                format!("{what}, to follow the leader after startup.{remark}")
             }
-            LossCause::StartupTruncation => format!("{what}, to follow the leader after startup."),
             LossCause::StartupRetention => format!("{what}, soon after the next startup."),
         };
         lines.push(line(label(cause), tone(&entries), text));
     }
-
     lines
 }
 
@@ -318,12 +310,11 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
             OtherCopies::None => "No other copy remains.",
             OtherCopies::Unknown => "Other copies are unknown.",
         };
-        let groups = groups_text(&[entry]).map_or_else(String::new, |text| format!(" {text}"));
+        let groups = groups_text(&[entry]).map_or_default(|text| format!(" {text}"));
         let text = format!("{}. {copies}{groups}", capitalized(&entry_text(entry)));
         line(label(entry.cause), tone(&[entry]), text)
     });
-    let unchecked = account.unchecked.iter();
-    let unchecked = unchecked.map(|check| line("Unknown", Tone::Plain, unchecked_text(*check)));
+    let unchecked = account.unchecked.iter().map(|check| line("Unknown", Tone::Plain, unchecked_text(*check)));
     let effects = lower_limit_lines(account).into_iter().chain(split_line(account));
     entries.chain(offline_lines(account)).chain(effects).chain(unchecked).collect()
 }
@@ -343,18 +334,18 @@ fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
 }
 
 /// Says whether other replicas keep the lost records: one line for real losses, and one for what Kafka refetches.
-/// `is_said` leaves out an entry that one of the more specific sentences covers.
+/// `is_covered` leaves out an entry that one of the more specific sentences covers.
 fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let spread: Vec<_> = account.of_cause(LossCause::OtherBrokers).collect();
     let spreading: BTreeSet<&str> = spread.iter().map(|entry| entry.partition.as_str()).collect();
     let with = |copies: OtherCopies| -> Vec<&LossEntry> {
         let matching = weighed(account).filter(|entry| entry.other_copies == copies);
-        let is_said = |entry: &&LossEntry| {
+        let is_covered = |entry: &&LossEntry| {
             entry.on_all_replicas
                 || entry.on_leader
                 || copies == OtherCopies::None && spreading.contains(&*entry.partition)
         };
-        matching.filter(|entry| !is_said(entry)).collect()
+        matching.filter(|entry| !is_covered(entry)).collect()
     };
     let none = with(OtherCopies::None);
     let unknown = with(OtherCopies::Unknown);
@@ -466,10 +457,9 @@ fn groups_text(entries: &[&LossEntry]) -> Option<String> {
                 let has_begun = entry.first_offset.is_some_and(|first| group.committed > first);
                 effect == GroupEffect::Unread && entry.last_offset.is_none() && has_begun
             };
-            let groups = entry.groups.iter();
-            groups.filter(move |group| group.effect == effect && is_in_doubt(group) != is_certain)
+            entry.groups.iter().filter(move |group| group.effect == effect && is_in_doubt(group) != is_certain)
         });
-        (of_entries.map(|group| group.group.as_str())).collect::<BTreeSet<_>>()
+        of_entries.map(|group| group.group.as_str()).collect::<BTreeSet<_>>()
     };
     let names = |groups: BTreeSet<&str>| (!groups.is_empty()).then(|| short_list(groups, MAX_NAMES));
     let unread = groups(GroupEffect::Unread, true);
@@ -497,15 +487,14 @@ fn lower_limit_lines(account: &LossAccount) -> Vec<PlanLine> {
     let Some(first) = limits.iter().min_by_key(|limit| limit.start) else {
         return Vec::new();
     };
-    if account.only_compacts_sooner() {
-        return std::iter::once(line("Removes", Tone::Plain, COMPACTS_SOONER))
-            .chain(lagging_groups_line(account))
-            .collect();
-    }
-    let is_common = limits.iter().all(|limit| limit.start == first.start);
-    let topic = if is_common { String::new() } else { format!(" from {}", first.topic) };
-    let when = line("When", Tone::Warn, format!("Kafka can delete{topic} {}.", lower_limit_start_text(first)));
-    std::iter::once(when).chain(lagging_groups_line(account)).collect()
+    let effect = if account.only_compacts_sooner() {
+        line("Removes", Tone::Plain, COMPACTS_SOONER)
+    } else {
+        let is_common = limits.iter().all(|limit| limit.start == first.start);
+        let topic = if is_common { String::new() } else { format!(" from {}", first.topic) };
+        line("When", Tone::Warn, format!("Kafka can delete{topic} {}.", lower_limit_start_text(first)))
+    };
+    std::iter::once(effect).chain(lagging_groups_line(account)).collect()
 }
 
 fn lower_limit_start_text(limit: &LowerLimit) -> String {
@@ -583,9 +572,7 @@ fn common_copies(account: &LossAccount) -> Option<PlanLine> {
         }
         OtherCopies::None => "No other copy has these records.",
         OtherCopies::Unknown => "It is unknown whether another replica has them.",
-        OtherCopies::Proved => {
-            return Some(line("Replicas", Tone::Good, "Kafka refetches them from the leader."));
-        }
+        OtherCopies::Proved => return Some(line("Replicas", Tone::Good, "Kafka refetches them from the leader.")),
     };
     Some(line("Replicas", Tone::Danger, text))
 }
@@ -613,8 +600,7 @@ pub(crate) fn brief_result_text(account: &LossAccount) -> String {
 /// The loss that a repair can still prevent comes first, and then the statements about the partition `first`.
 pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String> {
     let statement = |cause, is_proved: bool, text: fn(String, &[&LossEntry]) -> String| {
-        let entries = account.of_cause(cause);
-        let entries = entries.filter(|entry| (entry.other_copies == OtherCopies::Proved) == is_proved);
+        let entries = account.of_cause(cause).filter(|entry| (entry.other_copies == OtherCopies::Proved) == is_proved);
         let mut entries: Vec<_> = entries.collect();
         // What retention deletes too early is not added to what has expired.
         if entries.iter().any(|entry| entry.state != RecordState::Expired) {
@@ -644,7 +630,7 @@ pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
     let lost = account.of_cause(LossCause::AlreadyLost);
     let lost: Vec<_> = lost.filter(|entry| entry.other_copies != OtherCopies::Proved).collect();
     let is_counted = |entry: &&LossEntry| matches!(entry.count, Count::Exact(1..) | Count::AtLeast(1..));
-    (lost.iter().any(is_counted)).then(|| has_lost(&short_total_text(&lost), &lost))
+    lost.iter().any(is_counted).then(|| has_lost(&short_total_text(&lost), &lost))
 }
 
 fn has_lost(what: &str, entries: &[&LossEntry]) -> String {
@@ -680,19 +666,15 @@ pub(crate) fn outranked_text(account: &LossAccount) -> String {
 /// Sums up entries without their offsets.
 fn short_total_text(entries: &[&LossEntry]) -> String {
     let partitions = short_partitions_text(entries);
-    let total = Count::total(entries.iter().copied());
     let all = |state| entries.iter().all(|entry| entry.state == state);
-    let amount = total_text(entries);
-    match total {
-        _ if all(RecordState::Expired) => {
-            let size = bytes(entries.iter().map(|entry| entry.bytes).sum());
-            format!("{size} of expired records from {partitions}")
-        }
-        Count::Unknown if all(RecordState::Incomplete) => {
-            format!("the incomplete last batch of {partitions}")
-        }
-        _ => format!("{amount} of {partitions}"),
+    if all(RecordState::Expired) {
+        let size = bytes(entries.iter().map(|entry| entry.bytes).sum());
+        return format!("{size} of expired records from {partitions}");
     }
+    if all(RecordState::Incomplete) && Count::total(entries.iter().copied()) == Count::Unknown {
+        return format!("the incomplete last batch of {partitions}");
+    }
+    format!("{} of {partitions}", total_text(entries))
 }
 
 fn short_partitions_text(entries: &[&LossEntry]) -> String {
@@ -701,7 +683,7 @@ fn short_partitions_text(entries: &[&LossEntry]) -> String {
     let names: BTreeSet<_> = entries.iter().map(|entry| &entry.partition).collect();
     match partitions_of(entries) {
         list if names.len() == 1 || list.len() <= MAX_LENGTH => list,
-        _ => plural(names.len() as u64, "partition", "partitions"),
+        _ => partition_count(names.len()),
     }
 }
 

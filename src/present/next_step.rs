@@ -1,4 +1,4 @@
-//! Words the *next step*: the one thing that krescue tells the operator to do now. `route` chooses it, or it belongs to
+//! Words the *next step*: the one thing that krescue asks the operator to do now. `route` chooses it, or it belongs to
 //! a *diagnosis*, which is a problem of a running broker. A front end adds only a command or a key.
 //!
 //! A step is about this broker's files, configuration and process, about a volume, or about other brokers and clients.
@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::text::{bytes, capitalized, duration, sentence};
+use super::text::{bytes, capitalized, duration, sentence, with_period};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::format::quantity::short_list;
 use crate::plan::budget::MIN_ROOT_RESERVE;
@@ -16,11 +16,10 @@ use crate::present::cleanup::list::{self, files_text, unrecognized_text};
 use crate::present::cleanup::{producers, size};
 use crate::present::controller;
 use crate::present::groups::members_text;
-use crate::present::leaders::{self, brokers, unanswered_text};
+use crate::present::leaders::{self, brokers, names, unanswered_text};
 use crate::present::partition_text::names_text;
 use crate::present::replicas::{self, HIDDEN_TOPICS_REMEDY};
 use crate::present::startup::last_stop::remedy_then_start;
-use crate::present::text::with_period;
 use crate::route::next_step::{
     CleanupObstacle, Consumers, NextStep, ReplicaTask, RestartCause, RestoreCondition, StartupTask, StepKind,
 };
@@ -56,7 +55,6 @@ impl NextStep {
         let wait = |why: String| format!("Wait. {why} Then check again: {}", CommandLine::status().with(options));
         let wait_in_sync =
             |broker: &i32, time| CommandLine::replicas().broker(*broker).wait_in_sync(time).with(options);
-        let names = |all: &[String]| names_text(&all.iter().map(String::as_str).collect::<Vec<_>>());
         Some(match &self.kind {
             // These need no text: there is nothing to do, or the list of problems or unfinished work already says what.
             StepKind::Nothing | StepKind::Healthy { .. } | StepKind::SettleSetting | StepKind::SeeDamage => {
@@ -72,9 +70,7 @@ impl NextStep {
             }
             StepKind::StopNow { command, pid } => capitalized(&stop_now(command.as_deref(), *pid)),
             StepKind::RecoverOffline(stop) => {
-                let stop = stop
-                    .as_ref()
-                    .map_or_else(|| " and whatever restarts it".to_owned(), |command| format!(" ({command})"));
+                let stop = stop.as_ref().map_or(" and whatever restarts it".to_owned(), |stop| format!(" ({stop})"));
                 run(&format!("Stop the broker{stop}, then recover it offline"), CommandLine::recover().build())
             }
             StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
@@ -88,7 +84,7 @@ impl NextStep {
                 run("Repair or replace the disk. See the cause", CommandLine::volumes().build())
             }
             StepKind::FreeSpace { .. } => run("See what fills it", CommandLine::volumes().build()),
-            StepKind::CheckAgain { .. } => run("Check again", CommandLine::preflight().build()),
+            StepKind::CheckAgain { .. } => format!("Check again: {preflight}"),
 
             // This broker's files or configuration.
             StepKind::FixProblem(problem) => fix_text(problem),
@@ -146,11 +142,8 @@ impl NextStep {
                 enlarge_text(dir, *missing, *reserved, obstacle)
             }
             StepKind::ReleaseSpace { dir, missing, held } => {
-                format!(
-                    "Release space on the volume of {}, or enlarge it by {}. {held}",
-                    dir.display(),
-                    bytes(*missing)
-                )
+                let missing = bytes(*missing);
+                format!("Release space on the volume of {}, or enlarge it by {missing}. {held}", dir.display())
             }
             StepKind::ResumeCleanup { command } => format!(
                 "The last cleanup freed no space. Remove the snapshots or other links of its files, or close them. Then \
@@ -167,10 +160,8 @@ impl NextStep {
                 format!("Enlarge the volume,{choice} or stop the broker and run this command again.")
             }
             StepKind::ExplainRefusal { remedy, command } => {
-                format!(
-                    "{} krescue cannot plan that yet. This shows why: {command}",
-                    sentence(&list::remedy_title(remedy))
-                )
+                let title = sentence(&list::remedy_title(remedy));
+                format!("{title} krescue cannot plan that yet. This shows why: {command}")
             }
             StepKind::StopWriter { path, dir, amount } => {
                 format!("Stop what writes to {}, or choose what to free: {}", path.display(), list(dir, amount))
@@ -255,15 +246,11 @@ impl NextStep {
                  space for the catch-up includes records of {partition} that its leader has deleted. If you cannot wait, \
                  this plan can delete valid records: {cleanup}"
             ),
-            StepKind::PreviewBalance => format!(
-                "The log dirs are uneven. Preview the moves that even them out: {}",
-                CommandLine::balance().with(options)
-            ),
+            StepKind::PreviewBalance => {
+                run("The log dirs are uneven. Preview the moves that even them out", CommandLine::balance().build())
+            }
             StepKind::PreviewStaleFiles => {
-                format!(
-                    "Preview which stale files can be deleted: {}",
-                    CommandLine::cleanup().stale_files().with(options)
-                )
+                run("Preview which stale files can be deleted", CommandLine::cleanup().stale_files().build())
             }
 
             // Other brokers or clients.
@@ -307,11 +294,9 @@ impl NextStep {
             StepKind::CureReplica { partition, broker, remedy, .. } => {
                 format!("{partition} on broker {broker}: {remedy}")
             }
-            StepKind::CheckStoppedBroker => {
-                format!("Check this host's broker before you start it: {preflight}")
-            }
+            StepKind::CheckStoppedBroker => format!("Check this host's broker before you start it: {preflight}"),
             StepKind::CheckSilentBroker { is_here: true, .. } => {
-                format!("Check this host's broker: {}", CommandLine::status().with(options))
+                run("Check this host's broker", CommandLine::status().build())
             }
             StepKind::CheckSilentBroker { id, .. } => {
                 format!("Run {} on the host of broker {id}.", CommandLine::status())
@@ -397,9 +382,7 @@ pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
     match (command, pid) {
         (Some(command), _) => format!("stop the broker now: {command}"),
         // After SIGTERM, Kafka can go on recovering for seconds.
-        (None, Some(pid)) => {
-            format!("stop the broker now, and whatever restarts it: kill -9 {pid}")
-        }
+        (None, Some(pid)) => format!("stop the broker now, and whatever restarts it: kill -9 {pid}"),
         (None, None) => "stop the broker now, and whatever restarts it.".to_owned(),
     }
 }

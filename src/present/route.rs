@@ -93,10 +93,8 @@ pub(crate) fn kept_effect(step: &OutlineStep) -> Option<String> {
 
 fn kept_text(limit: &PendingLimit) -> Option<String> {
     let time = limit.value("retention.ms").filter(|ms| *ms >= 0).map(time_limit_text);
-    let size = limit
-        .value("retention.bytes")
-        .and_then(|bytes| bytes.try_into().ok())
-        .map(|size| format!("{} per partition", bytes(size)));
+    let size = limit.value("retention.bytes").and_then(|size| u64::try_from(size).ok());
+    let size = size.map(|size| format!("{} per partition", bytes(size)));
     match (time, size) {
         (Some(time), Some(size)) => Some(format!("{time} and {size}")),
         (time, size) => time.or(size),
@@ -216,10 +214,8 @@ fn limit_sentences(outline: &Outline) -> Vec<String> {
         outline.limits().filter(|limit| limit.deletes_records()).map(|limit| limit.topic.clone()).collect();
     let shortest = outline.costs().flat_map(|cost| &cost.kept_seconds).min_by_key(|(_, seconds)| **seconds);
     if let Some((topic, seconds)) = shortest {
-        sentences.push(format!(
-            "With its new limit, {topic} keeps only about {}, and loses all older records.",
-            rough_duration(*seconds)
-        ));
+        let kept = rough_duration(*seconds);
+        sentences.push(format!("With its new limit, {topic} keeps only about {kept}, and loses all older records."));
     }
     if limited.len() > usize::from(shortest.is_some()) {
         sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {}.", names(&limited)));
@@ -273,9 +269,8 @@ fn time_text(outline: &Outline) -> Option<String> {
     let limits = outline.steps.iter().filter(|step| step.task == OutlineTask::Limit);
     let freeing = limits.map(|step| step.seconds).max().filter(|seconds| *seconds > 0);
     let freeing = freeing.map(|seconds| format!("Kafka acts on a new limit within {}.", duration(seconds)));
-    let has_outside = outline.has(OutlineTask::Outside);
     let start = outline.seconds_until_start().map(|seconds| {
-        let own = if has_outside { ", apart from your own steps" } else { "" };
+        let own = if outline.has(OutlineTask::Outside) { ", apart from your own steps" } else { "" };
         format!("{} until the broker serves{own}.", capitalized(&about(seconds)))
     });
     let sentences: Vec<String> = start.into_iter().chain(freeing).collect();
@@ -400,6 +395,7 @@ impl RouteFields {
         if outline.steps.is_empty() && outline.hints.is_empty() {
             return None;
         }
+        let settings = |limit: &PendingLimit| (limit.topic.clone(), limit.set.iter().cloned().collect());
         let step = |step: &OutlineStep| StepFields {
             task: step.task,
             code: step.code.clone(),
@@ -407,12 +403,7 @@ impl RouteFields {
             effect: step.effect.clone(),
             seconds: step.seconds,
             class: step.cost.class,
-            set: step
-                .cost
-                .limits
-                .iter()
-                .map(|limit| (limit.topic.clone(), limit.set.iter().cloned().collect()))
-                .collect(),
+            set: step.cost.limits.iter().map(settings).collect(),
         };
         let end = |(dir, heading): &(std::path::PathBuf, Heading)| {
             let (heading, percent, seconds) = match *heading {

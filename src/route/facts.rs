@@ -13,7 +13,7 @@ use crate::check::report::HostReport;
 use crate::plan::PendingLimit;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Candidates, GroupCommits, RemedyList, VolumeGoal, VolumePart};
-use crate::plan::volumes::{BrokerSpace, SizeLimits, TopicChoices};
+use crate::plan::volumes::{BrokerSpace, Pressure, SizeLimits, TopicChoices};
 
 /// Everything that is known about a broker.
 #[derive(Debug, Clone, Copy)]
@@ -66,6 +66,19 @@ impl RouteChoices {
 impl<'a> SpaceOptions<'a> {
     pub(super) fn budget_of(&self, dir: &Path) -> Option<&'a VolumeBudget> {
         self.budgets.iter().find(|budget| budget.holds(dir))
+    }
+
+    pub(super) fn pressures(&self) -> impl Iterator<Item = &'a Pressure> + use<'a> {
+        self.budgets.iter().filter_map(|budget| budget.pressure.as_ref())
+    }
+
+    pub(super) fn has_tried(&self, attempt: RouteAttempt) -> bool {
+        self.attempts.contains_key(&attempt)
+    }
+
+    /// Checks whether the cluster has reported a quota for every producer.
+    pub(super) fn has_quota(&self) -> bool {
+        self.cluster.is_some_and(|cluster| cluster.quota.is_some())
     }
 
     /// Returns what the operator must do before krescue can read the ways to free space.

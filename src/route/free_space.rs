@@ -13,17 +13,18 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use super::next_step::{RestartCause, StepKind};
+use super::producers::is_flood;
 use super::relief::ahead;
 use super::repairs::find_repair;
 use super::step::{End, Stage, end_with, need};
-use super::{AttemptOutcome, Cleanups, RouteAttempt, RouteStep, ShortVolume, SpaceOptions, Unread};
+use super::{AttemptOutcome, Cleanups, FilesQuestion, RouteAttempt, RouteStep, ShortVolume, SpaceOptions, Unread};
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
     Also, Candidates, Choices, CleanerNeed, DeletionCost, Marks, Remedy, SelectedSegments, Selection, VolumeGoal,
     VolumeList,
 };
-use crate::plan::volumes::MIN_KEPT_DIVISOR;
+use crate::plan::volumes::{MIN_KEPT_DIVISOR, VolumeLayout};
 use crate::terms::{Order, Timestamp};
 
 /// No record is deleted while more than one part in this many of the need may be records that leaders have deleted.
@@ -39,8 +40,7 @@ pub(crate) struct VolumeCleanup {
     pub(crate) budget: VolumeBudget,
     /// The number of partitions that lose all their records.
     pub(crate) emptied: usize,
-    pub(crate) deleted: Vec<DeletedSegments>,
-    pub(super) stale_bytes: u64,
+    pub(crate) deleted: DeletedFiles,
     /// The compaction that lacks the least room for its first survivors, if any lacks some.
     pub(crate) blocked_compaction: Option<Remedy>,
 }
@@ -50,22 +50,11 @@ impl VolumeCleanup {
         let selection = list.select(target, &choices, &list.marks(&choices.rows).unwrap_or_default());
         let emptied = list.emptied(&selection).into_iter();
         let emptied = emptied.filter(|log| log.segments.iter().any(|segment| !segment.past_retention)).count();
-        let deleted = deleted_segments(list, &selection);
-        let stale_bytes = stale_bytes(list, &selection);
+        let deleted = DeletedFiles::of(list, &selection);
         let budget = list.others.budget.clone();
         let blocked = list.others.remedies.iter().filter(|remedy| remedy.lacks() > 0);
         let blocked_compaction = blocked.min_by_key(|remedy| remedy.lacks()).cloned();
-        Self {
-            dir: dir.to_owned(),
-            target,
-            choices,
-            selection,
-            budget,
-            emptied,
-            deleted,
-            stale_bytes,
-            blocked_compaction,
-        }
+        Self { dir: dir.to_owned(), target, choices, selection, budget, emptied, deleted, blocked_compaction }
     }
 
     pub(super) fn loses_records(&self) -> bool {
@@ -76,41 +65,55 @@ impl VolumeCleanup {
         self.selection.plan.missing > 0
     }
 
+    pub(crate) fn moves(&self) -> impl Iterator<Item = &Remedy> {
+        self.selection.marked().filter(|remedy| remedy.is_move())
+    }
+
+    /// Checks whether it moves a partition of a topic that fills the volume, so that the forecast no longer holds.
     pub(super) fn moves_growth(&self) -> bool {
-        let mut moved = self.selection.marked().filter(|remedy| remedy.is_move()).filter_map(Remedy::topic);
-        moved
-            .any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|grower| grower == topic))
+        self.moves().filter_map(Remedy::topic).any(|topic| is_flood(&self.budget, topic))
     }
 }
 
-/// The oldest segments that a cleanup deletes from one partition.
-#[derive(Debug, Clone)]
-pub(crate) struct DeletedSegments {
-    pub(super) dir: PathBuf,
-    pub(super) count: usize,
-    pub(super) bytes: u64,
+/// The segments and the stale files that a selection deletes.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct DeletedFiles {
+    segments: Vec<DeletedSegments>,
+    stale_bytes: u64,
     /// The time of the newest valid record among them.
     pub(crate) newest: Option<Timestamp>,
 }
 
-pub(super) fn deleted_segments(list: &Candidates<'_>, selection: &Selection) -> Vec<DeletedSegments> {
-    let deleted = selection.plan.segments.iter().filter_map(|(at, &SelectedSegments { count, cost, .. })| {
-        let log = list.logs.get(*at)?;
-        let segments = log.segments.get(..count)?;
-        let times = segments.iter().map(|segment| segment.largest_timestamp);
-        Some(DeletedSegments {
-            dir: log.log_dir.join(&log.dir_name),
-            count,
-            bytes: segments.iter().map(|segment| segment.freed).sum(),
-            newest: if cost == DeletionCost::Records { times.max() } else { None },
-        })
-    });
-    deleted.collect()
+/// The oldest segments of one partition.
+#[derive(Debug, Clone)]
+struct DeletedSegments {
+    dir: PathBuf,
+    count: usize,
+    bytes: u64,
 }
 
-pub(super) fn stale_bytes(list: &Candidates<'_>, selection: &Selection) -> u64 {
-    let stale = selection.plan.stale.iter().filter_map(|at| list.stale.get(*at));
-    stale.map(|files| files.allocated).sum()
+impl DeletedFiles {
+    pub(super) fn of(list: &Candidates<'_>, selection: &Selection) -> Self {
+        let stale = selection.plan.stale.iter().filter_map(|at| list.stale.get(*at));
+        let mut deleted = Self { stale_bytes: stale.map(|files| files.allocated).sum(), ..Self::default() };
+        for (at, &SelectedSegments { count, cost, .. }) in &selection.plan.segments {
+            let Some(log) = list.logs.get(*at) else { continue };
+            let Some(segments) = log.segments.get(..count) else { continue };
+            let bytes = segments.iter().map(|segment| segment.freed).sum();
+            deleted.segments.push(DeletedSegments { dir: log.log_dir.join(&log.dir_name), count, bytes });
+            if cost == DeletionCost::Records {
+                deleted.newest = deleted.newest.max(segments.iter().map(|segment| segment.largest_timestamp).max());
+            }
+        }
+        deleted
+    }
+
+    pub(super) fn remove_from(&self, layout: &mut VolumeLayout, volume: usize) {
+        for oldest in &self.segments {
+            layout.delete_oldest(volume, &oldest.dir, oldest.count, oldest.bytes);
+        }
+        layout.delete_stale(volume, self.stale_bytes);
+    }
 }
 
 /// Adds the steps that free the bytes of each goal. The broker cannot start, or a plan cannot run, without them.
@@ -154,19 +157,16 @@ pub(super) fn add_steps(
     let Some(first) = volumes.first() else {
         return ControlFlow::Continue(());
     };
-    if let Some(AttemptOutcome::Blocked(step)) = space.attempts.get(&RouteAttempt::Cleanup) {
-        return end_with(steps, step.clone());
+    match space.attempts.get(&RouteAttempt::Cleanup) {
+        Some(AttemptOutcome::Blocked(step)) => return end_with(steps, step.clone()),
+        Some(AttemptOutcome::FreesTooLittle(obstacle)) => {
+            let dir = first.dir.clone();
+            let missing = first.target.max(first.budget.wanted());
+            let reserved = first.budget.reserved;
+            return end_with(steps, StepKind::EnlargeForStart { dir, missing, reserved, obstacle: obstacle.clone() });
+        }
+        _ => steps.push(RouteStep::Cleanup(volumes)),
     }
-    if let Some(AttemptOutcome::FreesTooLittle(obstacle)) = space.attempts.get(&RouteAttempt::Cleanup) {
-        let step = StepKind::EnlargeForStart {
-            dir: first.dir.clone(),
-            missing: first.target.max(first.budget.wanted()),
-            reserved: first.budget.reserved,
-            obstacle: obstacle.clone(),
-        };
-        return end_with(steps, step);
-    }
-    steps.push(RouteStep::Cleanup(volumes));
     ControlFlow::Continue(())
 }
 
@@ -194,9 +194,13 @@ pub(super) fn add_step_for_cleaner(
     let cleanups = need(space.cleanups, || Unread::Cleanups(vec![goal]))?;
     if let Some(volume) = cleanups.volumes.iter().find(|volume| volume.part.log_dirs.contains(dir)) {
         let list = cleanups.candidates.on(&volume.part, &[]);
-        let amount = choose_in_place(&list.list(), *wanted);
-        if amount.target >= *least {
-            steps.push(RouteStep::Cleanup(vec![VolumeCleanup::new(dir, &list.list(), amount.target, amount.choices)]));
+        let list = list.list();
+        // Only stale files, expired segments and compactions may be taken.
+        let allowed = &Choices { also: [Also::Compaction].into(), ..Choices::default() };
+        let (selection, choices) = Chooser { list: &list, needed: *wanted, allowed, culprit: None }.lossless(*wanted);
+        let target = selection.gain.min(*wanted);
+        if target >= *least {
+            steps.push(RouteStep::Cleanup(vec![VolumeCleanup::new(dir, &list, target, choices)]));
         }
     }
     ControlFlow::Continue(())
@@ -208,14 +212,14 @@ pub(super) fn gain_of(budget: &VolumeBudget, steps: &[RouteStep]) -> u64 {
         RouteStep::Cleanup(volumes) => {
             volumes.iter().filter(|volume| budget.holds(&volume.dir)).map(|volume| volume.selection.gain).sum()
         }
-        RouteStep::AskAboutFiles { dir, files, .. } if budget.holds(dir) => files.gain(),
+        RouteStep::AskAboutFiles(question) if budget.holds(&question.dir) => question.files.gain(),
         _ => 0,
     };
     steps.iter().map(gain).sum()
 }
 
 fn has_cleanup_failed(space: SpaceOptions<'_>) -> bool {
-    space.attempts.contains_key(&RouteAttempt::Cleanup) || space.attempts.contains_key(&RouteAttempt::Listing)
+    space.has_tried(RouteAttempt::Cleanup) || space.has_tried(RouteAttempt::Listing)
 }
 
 /// Returns the volumes that one plan can free. The others get a plan of their own after it.
@@ -225,7 +229,7 @@ fn one_plan(mut volumes: Vec<VolumeCleanup>, space: SpaceOptions<'_>) -> Vec<Vol
     // Moves that are not enough stay without a loss, so that the later deletion can have a backup.
     let is_split =
         volumes.first().is_some_and(VolumeCleanup::is_short) && volumes.iter().any(VolumeCleanup::loses_records);
-    if is_split || space.attempts.contains_key(&RouteAttempt::JointCleanup) {
+    if is_split || space.has_tried(RouteAttempt::JointCleanup) {
         volumes.truncate(1);
     }
     volumes
@@ -270,7 +274,8 @@ impl VolumePlanner<'_> {
                 return ControlFlow::Continue(false);
             };
             let dir = self.volume.part.goal.dir.clone();
-            steps.push(RouteStep::AskAboutFiles { dir, needed: self.needed, files: files.clone(), choices });
+            let question = FilesQuestion { dir, needed: self.needed, files: files.clone(), choices };
+            steps.push(RouteStep::AskAboutFiles(question));
             if files.is_unrecognized() {
                 return ControlFlow::Break(End::Open);
             }
@@ -393,7 +398,7 @@ impl VolumePlanner<'_> {
         let (largest, _) = unknown.iter().max_by_key(|(_, bytes)| **bytes)?;
         let of_known = self.list.list().select(self.needed, &Choices::all(false), &Marks::default()).gain;
         let is_enough = of_known + unknown.values().sum::<u64>() >= self.needed;
-        if !is_enough || self.space.attempts.contains_key(&RouteAttempt::NameTopic) {
+        if !is_enough || self.space.has_tried(RouteAttempt::NameTopic) {
             return None;
         }
         match self.volume.part.others.budget.topic() {
@@ -412,13 +417,6 @@ pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &C
         }
     }
     choose_among(list, needed, size, allowed)
-}
-
-/// Returns as many of `bytes` as stale files, expired segments and compactions can free.
-fn choose_in_place(list: &Candidates<'_>, bytes: u64) -> ChosenCleanup {
-    let allowed = &Choices { also: [Also::Compaction].into(), ..Choices::default() };
-    let (selection, choices) = Chooser { list, needed: bytes, allowed, culprit: None }.lossless(bytes);
-    ChosenCleanup { target: selection.gain.min(bytes), choices, files: Vec::new() }
 }
 
 /// Returns `choices` with the permission to delete the records of the topics that pay for the space.
@@ -602,13 +600,10 @@ fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<
     (is_most_of_volume || !is_enough(None) && is_enough(Some(topic))).then_some(topic)
 }
 
-fn other_files<'a>(list: &Candidates<'a>) -> impl Iterator<Item = &'a Remedy> + use<'a> {
-    list.others.remedies.iter().filter(|remedy| remedy.also().is_none())
-}
-
 /// Returns the files that are not Kafka's. An unrecognized one may be needed, so it is worth a question only if it
 /// spares all records.
 fn files_for(list: &Candidates<'_>, missing: u64) -> Vec<Remedy> {
-    let is_enough = other_files(list).map(Remedy::gain).sum::<u64>() >= missing;
-    other_files(list).filter(|files| is_enough || !files.is_unrecognized()).cloned().collect()
+    let other_files = list.others.remedies.iter().filter(|remedy| remedy.also().is_none());
+    let is_enough = other_files.clone().map(Remedy::gain).sum::<u64>() >= missing;
+    other_files.filter(|files| is_enough || !files.is_unrecognized()).cloned().collect()
 }

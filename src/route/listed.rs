@@ -25,10 +25,7 @@ pub(crate) fn best_for_volume(
     let space =
         SpaceOptions { broker, budgets, cleanups: None, lists: None, cluster: Some(&cluster), attempts, choices };
     let steps = ReliefSteps::while_served(space, std::slice::from_ref(list), Horizon::Lasting);
-    match steps.into_iter().next()? {
-        RouteStep::Relieve(change) => Some(change.remedy),
-        _ => None,
-    }
+    steps.first()?.remedy().cloned()
 }
 
 /// Returns the index of the remedy that frees the target of `list` with the least loss, even if only for a while. It
@@ -48,10 +45,9 @@ pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<us
     if list.pending == 0 {
         let large = missing.min(budget.total / QUESTION_DIVISOR);
         let source = choices.topic.as_deref().or(budget.topic());
+        let is_of_source = |row: &Remedy| source.is_some() && row.topic() == source;
         let costly = find(&|row| row.may_be_needed() && row.freed >= large)
-            .or_else(|| {
-                find(&|row| row.loses_records() && source.is_some() && row.topic() == source && row.freed >= worth)
-            })
+            .or_else(|| find(&|row| row.loses_records() && is_of_source(row) && row.freed >= worth))
             .or_else(|| find(&|row| row.is_roll() && row.topic() == budget.topic()));
         if costly.is_some() {
             return costly;

@@ -62,7 +62,7 @@ pub(crate) use self::relief::ahead::{headings, hints};
 pub(crate) use self::relief::is_at_risk;
 pub(crate) use self::repairs::RouteRepair;
 pub(crate) use self::running::{Planned, health_first, health_step};
-pub(crate) use self::step::{ClusterChange, Route, RouteStep, compaction_seconds, copy_seconds};
+pub(crate) use self::step::{ClusterChange, FilesQuestion, Route, RouteStep, compaction_seconds, copy_seconds};
 pub(crate) use self::stopped::{end_crash_loop, is_certain_before_scan};
 
 /// Returns the route of a stopped, starting or running broker.

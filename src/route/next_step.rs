@@ -30,6 +30,7 @@ pub(crate) struct NextStep {
 /// Every step that krescue can name. All but a plan are taken by the operator, or by Kafka.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum StepKind {
+    /// Applies a plan of krescue.
     Plan(PlanCommand),
 
     // Steps about the broker's process and its health.
@@ -38,39 +39,34 @@ pub(crate) enum StepKind {
     /// Keeps a supervisor from starting the broker again, with this command of the service.
     EndCrashLoop(Option<String>),
     /// Ends a forbidden startup, with the command of the service or else by killing the process.
-    StopNow {
-        command: Option<String>,
-        pid: Option<u32>,
-    },
+    StopNow { command: Option<String>, pid: Option<u32> },
     /// A stop, with this command of the service, and then the offline recovery.
     RecoverOffline(Option<String>),
+    /// Waits for a startup that has begun.
     FollowStartup,
     /// Something to do about a process that does not serve.
     Attend(StartupTask),
+    /// Something to do about replicas that are down or behind.
     SeeReplicas(ReplicaTask),
     /// Finds out why the state of the replicas is unknown.
     SeeWhyUnknown,
     /// Runs this command again with the login that the broker uses for its peers.
     LogIn(Subcommand),
     /// Frees a volume for which no step was planned yet. Kafka runs no retention in a log dir that it no longer serves.
-    FreeSpace {
-        is_served: bool,
-    },
-    RepairDisk {
-        is_offline: bool,
-    },
+    FreeSpace { is_served: bool },
+    /// Repairs the disk of a log dir that has failed. Kafka may have taken that dir offline.
+    RepairDisk { is_offline: bool },
     /// Restores or keeps a temporary change.
     SettleSetting,
+    /// Follows a startup whose server log reports losses.
     SeeLosses,
+    /// Looks at the damage that the list of problems shows.
     SeeDamage,
     /// Runs the check again, after the operator has removed a cause if there is one.
-    CheckAgain {
-        has_cause: bool,
-    },
+    CheckAgain { has_cause: bool },
     /// The broker is healthy, and a stop would take this many partitions offline.
-    Healthy {
-        only_here: u64,
-    },
+    Healthy { only_here: u64 },
+    /// There is nothing to do.
     Nothing,
 
     // Steps about this broker's files or configuration.
@@ -79,23 +75,13 @@ pub(crate) enum StepKind {
     /// Follows the advice of a finding that is a whole step.
     FollowAdvice(Box<Problem>),
     /// Follows the advice of a diagnosis. The step has its code.
-    CureDiagnosis {
-        advice: String,
-    },
-    RemoveRefusal {
-        cause: String,
-        hints: Vec<String>,
-    },
+    CureDiagnosis { advice: String },
+    /// Removes the cause of an error, as its `hints` say.
+    RemoveRefusal { cause: String, hints: Vec<String> },
     /// Names the Kafka version, without which a plan was refused.
-    NameVersion {
-        cause: String,
-        hints: Vec<String>,
-    },
+    NameVersion { cause: String, hints: Vec<String> },
     /// Removes the cause of the last failure, and then starts the broker with this command.
-    CureThenStart {
-        failure: Box<Problem>,
-        start: Option<String>,
-    },
+    CureThenStart { failure: Box<Problem>, start: Option<String> },
     /// Removes the cause of the last failure, and then checks the batches.
     CureThenCheck(Box<Problem>),
     /// Runs the check that reads batches, because only that can compare the repairs.
@@ -104,258 +90,119 @@ pub(crate) enum StepKind {
     CheckBatches,
     /// Reads all segments that may have lost their transaction indexes. That can take hours, so no trial plan does it.
     VerifyTransactionIndexes(CommandLine),
+    /// Continues a verification that has not read everything.
     ContinueVerification(CommandLine),
     /// Removes an unfinished swap from a partition's dir. `give_up` deletes the records instead.
-    MoveSwapFilesOut {
-        dir: PathBuf,
-        give_up: CommandLine,
-    },
-    CorrectLogStart {
-        partition: String,
-        checkpoint: PathBuf,
-        give_up: CommandLine,
-    },
+    MoveSwapFilesOut { dir: PathBuf, give_up: CommandLine },
+    /// Corrects a log start offset beyond the high watermark. `give_up` deletes the records instead.
+    CorrectLogStart { partition: String, checkpoint: PathBuf, give_up: CommandLine },
     /// Removes the reason why damage cannot be salvaged. The damage does not forbid the start.
-    AllowSalvage {
-        partition: String,
-        refusal: String,
-    },
+    AllowSalvage { partition: String, refusal: String },
     /// Makes the `copy` that a move has left the current replica.
-    PutCopyInPlace {
-        partition: TopicPartition,
-        copy: PathBuf,
-        place: PathBuf,
-    },
+    PutCopyInPlace { partition: TopicPartition, copy: PathBuf, place: PathBuf },
     /// Changes the broker's configuration after an evacuation.
-    ReplaceLogDir {
-        change: String,
-        keeps_old_disk: bool,
-    },
+    ReplaceLogDir { change: String, keeps_old_disk: bool },
 
     // Steps about a volume. A `dir` is a log dir on it, and an `amount` is the size of the cleanup that lists the other
     // ways. Each has a code in `space_code`.
     /// Enlarges a served volume to `size` bytes, with which it fits for good.
-    EnlargeVolume {
-        dir: PathBuf,
-        size: u64,
-        amount: u64,
-        cleaner: Option<CleanerObstacle>,
-    },
+    EnlargeVolume { dir: PathBuf, size: u64, amount: u64, cleaner: Option<CleanerObstacle> },
     /// Enlarges a volume by the `missing` bytes, because no cleanup frees them. It reserves some for root.
-    EnlargeForStart {
-        dir: PathBuf,
-        missing: u64,
-        reserved: u64,
-        obstacle: CleanupObstacle,
-    },
+    EnlargeForStart { dir: PathBuf, missing: u64, reserved: u64, obstacle: CleanupObstacle },
     /// Removes the links or snapshots that the sentence `held` names.
-    ReleaseSpace {
-        dir: PathBuf,
-        missing: u64,
-        held: String,
-    },
+    ReleaseSpace { dir: PathBuf, missing: u64, held: String },
     /// Removes the links to the files of a cleanup that has freed nothing. The command resumes the cleanup.
-    ResumeCleanup {
-        command: String,
-    },
-    MakeRoomForUndo {
-        path: PathBuf,
-        missing: u64,
-        undo: CommandLine,
-    },
+    ResumeCleanup { command: String },
+    /// Frees the `missing` bytes by hand, because a cleanup would delete records in order to restore others.
+    MakeRoomForUndo { path: PathBuf, missing: u64, undo: CommandLine },
     /// Chooses from a list that the operator has asked for, and that has no best row.
-    ChooseRemedy {
-        has_remedies: bool,
-    },
+    ChooseRemedy { has_remedies: bool },
     /// Finds out why the best remedy cannot be planned.
-    ExplainRefusal {
-        remedy: Box<Remedy>,
-        command: CommandLine,
-    },
+    ExplainRefusal { remedy: Box<Remedy>, command: CommandLine },
     /// Stops the program that writes to `path`.
-    StopWriter {
-        path: PathBuf,
-        dir: PathBuf,
-        amount: u64,
-    },
+    StopWriter { path: PathBuf, dir: PathBuf, amount: u64 },
     /// Stops the producers, of `topic` if one floods the volume, before the step that starts the broker.
-    StopProducers {
-        topic: Option<String>,
-        then: Box<NextStep>,
-    },
+    StopProducers { topic: Option<String>, then: Box<NextStep> },
     /// Stops the producers of `topic` for a while, because no quota keeps them from filling a served volume.
-    PauseProducers {
-        topic: String,
-        dir: PathBuf,
-    },
+    PauseProducers { topic: String, dir: PathBuf },
     /// Keeps the quota, because these topics would fill the volume at their earlier rates.
-    KeepQuota {
-        topics: BTreeSet<String>,
-        dir: PathBuf,
-    },
+    KeepQuota { topics: BTreeSet<String>, dir: PathBuf },
     /// Stops the broker with this command, because it has taken `dir` offline or holds deleted files on its volume.
-    Restart {
-        dir: PathBuf,
-        stop: Option<String>,
-        cause: RestartCause,
-    },
+    Restart { dir: PathBuf, stop: Option<String>, cause: RestartCause },
     /// Asks about a file that krescue does not recognize.
-    AskOwner {
-        files: Box<Remedy>,
-        now: Timestamp,
-        list: CommandLine,
-    },
+    AskOwner { files: Box<Remedy>, now: Timestamp, list: CommandLine },
     /// Asks about a file that only the operator can delete.
-    AskAboutFileInUse {
-        file: FileInUse,
-        dir: PathBuf,
-        amount: u64,
-    },
+    AskAboutFileInUse { file: FileInUse, dir: PathBuf, amount: u64 },
     /// Decides about the broker's own dumps or logs, which spares `bytes` of records.
-    DeleteOtherFiles {
-        files: Box<Remedy>,
-        bytes: u64,
-        now: Timestamp,
-        cleanup: CommandLine,
-    },
+    DeleteOtherFiles { files: Box<Remedy>, bytes: u64, now: Timestamp, cleanup: CommandLine },
     /// Decides about a backup, which may be the only copy.
-    DeleteIfUnneeded {
-        action: String,
-        dir: PathBuf,
-        amount: u64,
-        command: String,
-    },
+    DeleteIfUnneeded { action: String, dir: PathBuf, amount: u64, command: String },
     /// Decides whether a topic with unknown settings may lose records. It may be compacted.
-    NameTopic {
-        topic: String,
-        action: String,
-        arguments: Vec<String>,
-    },
+    NameTopic { topic: String, action: String, arguments: Vec<String> },
     /// Waits until Kafka has moved or deleted these `bytes`.
-    AwaitFreeing {
-        dir: PathBuf,
-        bytes: u64,
-        within_ms: u64,
-    },
+    AwaitFreeing { dir: PathBuf, bytes: u64, within_ms: u64 },
     /// Waits for these `seconds`, after which the writes to `dir` show the effect of the quota.
-    AwaitQuota {
-        dir: PathBuf,
-        seconds: u64,
-    },
+    AwaitQuota { dir: PathBuf, seconds: u64 },
     /// Waits with lifting a quota until the copies that relieve `dir` have ended.
-    AwaitMove {
-        dir: PathBuf,
-    },
-    AwaitRoll {
-        topic: String,
-        dir: PathBuf,
-        amount: u64,
-    },
+    AwaitMove { dir: PathBuf },
+    /// Waits until Kafka has rolled the active segments of `topic`, which takes a new record.
+    AwaitRoll { topic: String, dir: PathBuf, amount: u64 },
     /// Waits until the replicas are in sync, because their rates are unknown until then.
-    AwaitCatchUp {
-        dir: PathBuf,
-    },
+    AwaitCatchUp { dir: PathBuf },
     /// Waits, because the writes have risen too recently to size a limit by them.
-    AwaitSteadyRate {
-        dir: PathBuf,
-    },
+    AwaitSteadyRate { dir: PathBuf },
     /// Waits until the leader of `partition` has removed the segments that it has deleted.
-    AwaitLeaders {
-        partition: TopicPartition,
-        cleanup: CommandLine,
-    },
+    AwaitLeaders { partition: TopicPartition, cleanup: CommandLine },
+    /// Previews the moves that even out the log dirs.
     PreviewBalance,
+    /// Previews the deletion of the stale files of a stopped broker.
     PreviewStaleFiles,
 
     // Steps about other brokers or clients.
     /// Starts brokers that may have the records which these partitions would lose. `give_up` proceeds without them.
-    StartOthers {
-        brokers: Vec<i32>,
-        partitions: Vec<String>,
-        give_up: CommandLine,
-    },
+    StartOthers { brokers: Vec<i32>, partitions: Vec<String>, give_up: CommandLine },
     /// Starts the other voters first, because this one has lost metadata records.
     StartVoters,
+    /// Something that the operator of a dedicated controller does.
     Quorum(QuorumTask),
     /// Waits until one of the `brokers` leads. They have the records that the `partitions` would lose.
-    AwaitLeader {
-        brokers: Vec<i32>,
-        partitions: Vec<String>,
-        give_up: CommandLine,
-    },
+    AwaitLeader { brokers: Vec<i32>, partitions: Vec<String>, give_up: CommandLine },
     /// Brings back replicas that may have more than the running ones. `elect` proceeds without them.
-    BringBack {
-        brokers: BTreeSet<i32>,
-        elect: String,
-    },
+    BringBack { brokers: BTreeSet<i32>, elect: String },
     /// Elects no leader while these running brokers do not answer.
-    DelayElection {
-        unanswered: Vec<i32>,
-    },
-    RepairLeader {
-        leader: i32,
-        is_here: bool,
-        verify: String,
-        salvage: String,
-    },
+    DelayElection { unanswered: Vec<i32> },
+    /// Verifies and salvages the leader's replica. `is_here` says that this host has it.
+    RepairLeader { leader: i32, is_here: bool, verify: String, salvage: String },
     /// Applies the remedy for a replica's cause. Its broker `may_be_gone` for good.
-    CureReplica {
-        partition: TopicPartition,
-        broker: i32,
-        remedy: &'static str,
-        may_be_gone: bool,
-    },
+    CureReplica { partition: TopicPartition, broker: i32, remedy: &'static str, may_be_gone: bool },
+    /// Checks this host's broker before it is started.
     CheckStoppedBroker,
-    CheckSilentBroker {
-        id: i32,
-        is_here: bool,
-    },
-    SampleLonger {
-        broker: i32,
-    },
-    AwaitSync {
-        broker: i32,
-    },
+    /// Checks a broker that does not answer. `is_here` says that it is this host's.
+    CheckSilentBroker { id: i32, is_here: bool },
+    /// Samples the replicas for longer, because the cause of their lag is not known yet.
+    SampleLonger { broker: i32 },
+    /// Waits until the replicas of `broker` are in sync.
+    AwaitSync { broker: i32 },
+    /// Gets access to the topics that this login may not see.
     AllowHiddenTopics,
-    LowerMinIsr {
-        topic: String,
-    },
+    /// Lowers a `min.insync.replicas` that all replicas of `topic` together do not reach.
+    LowerMinIsr { topic: String },
     /// Restores a temporary change of several topics once the volumes have room.
-    RestoreTopics {
-        count: usize,
-        restore: CommandLine,
-    },
-    RestoreSetting {
-        setting: String,
-        when: RestoreCondition,
-        restore: CommandLine,
-    },
+    RestoreTopics { count: usize, restore: CommandLine },
+    /// Restores one temporary change, once the condition `when` holds.
+    RestoreSetting { setting: String, when: RestoreCondition, restore: CommandLine },
     /// Keeps a change that was just applied, or restores it later.
-    SettleLater {
-        keeps: bool,
-        command: String,
-    },
+    SettleLater { keeps: bool, command: String },
     /// Runs the reports on clients that lost records may have harmed. Each has its reason.
-    CheckClients {
-        reasons: Vec<&'static str>,
-        commands: Vec<CommandLine>,
-    },
-    SaveTransaction {
-        partition: TopicPartition,
-        advice: String,
-    },
+    CheckClients { reasons: Vec<&'static str>, commands: Vec<CommandLine> },
+    /// Follows the `advice` about a transaction that hangs.
+    SaveTransaction { partition: TopicPartition, advice: String },
     /// Resets the groups that have committed beyond a cut. The `busy` ones have members.
-    ResetGroups {
-        busy: BTreeSet<String>,
-        reset: CommandLine,
-    },
+    ResetGroups { busy: BTreeSet<String>, reset: CommandLine },
     /// Resets the groups that have committed beyond a cut, once the broker is running.
     ResetGroupsLater(CommandLine),
     /// Starts the broker, with this command of its service, while the `consumers` that need a reset stay stopped.
-    StartWithoutConsumers {
-        consumers: Consumers,
-        start: Option<String>,
-    },
+    StartWithoutConsumers { consumers: Consumers, start: Option<String> },
     /// Resets the consumers that `StartWithoutConsumers` kept stopped. Its plan needs the running broker.
     ResetAfterStart(Consumers),
 }
@@ -379,19 +226,14 @@ pub(crate) enum StartupTask {
 pub(crate) enum ReplicaTask {
     /// The cluster does not use this broker.
     CheckNetwork,
+    /// Replicas are down or behind, so that partitions are unavailable.
     BringBack,
     /// A follower does not catch up, for this cause if that is known.
     Unstick(Option<LagCause>),
     /// The replicas of this broker, or of a peer, are behind.
-    WatchLag {
-        is_peer: bool,
-        is_shrinking: bool,
-    },
+    WatchLag { is_peer: bool, is_shrinking: bool },
     /// Another broker is down, or else one of its log dirs is.
-    HelpPeer {
-        peer: i32,
-        is_down: bool,
-    },
+    HelpPeer { peer: i32, is_down: bool },
 }
 
 // No rate of a cause is NaN.
@@ -400,12 +242,10 @@ impl Eq for ReplicaTask {}
 /// Why no cleanup frees enough.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CleanupObstacle {
+    /// The volume has nothing that a cleanup may delete.
     NothingToDelete,
     /// Only the topic that fills the volume may lose records. `any_topic` is the cleanup that takes others too.
-    TopicFills {
-        topic: String,
-        any_topic: CommandLine,
-    },
+    TopicFills { topic: String, any_topic: CommandLine },
     /// These sentences say which precondition of the plan has failed, or what a compaction lacks.
     Refused(String),
 }
@@ -538,6 +378,11 @@ impl NextStep {
     /// Returns the step that a finding names itself.
     pub(crate) fn fix(problem: &Problem) -> Self {
         Self::from(StepKind::FixProblem(Box::new(problem.clone()))).about(problem.finding.code)
+    }
+
+    /// Returns the advice of a finding as a whole step.
+    pub(super) fn follow_advice(problem: &Problem) -> Self {
+        Self::from(StepKind::FollowAdvice(Box::new(problem.clone()))).about(problem.finding.code)
     }
 
     pub(crate) fn with_code(self, code: &str) -> Self {

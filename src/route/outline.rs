@@ -9,7 +9,6 @@ use std::path::PathBuf;
 use serde::Serialize;
 
 use super::next_step::{NextStep, ReplicaTask, StepKind};
-use crate::format::file_name::DirName;
 use crate::plan::loss::{LossAccount, LossCause, LossClaim, LossEntry};
 use crate::plan::volumes::{Heading, SegmentSaving};
 use crate::plan::{Class, OnLoss, PendingLimit};
@@ -128,12 +127,10 @@ pub(crate) struct QuotaRange {
 /// Something that an expert would try, and that is no step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Hint {
+    /// A topic keeps expired records, because Kafka deletes only whole segments.
     ShorterSegments(SegmentSaving),
     /// The volume of `dir` reserves enough for root to cover the startup.
-    RootReserve {
-        dir: PathBuf,
-        bytes: u64,
-    },
+    RootReserve { dir: PathBuf, bytes: u64 },
 }
 
 impl Outline {
@@ -173,7 +170,7 @@ impl Outline {
         let mut total = LossAccount::default();
         for cost in self.costs() {
             // A cleanup and a limit both delete the oldest records, so the later one can include the earlier one.
-            let deleted = cost.lost().filter(|entry| entry.cause == LossCause::Plan && entry.last_offset.is_some());
+            let deleted = cost.loss.deleted_by_plan().filter(|entry| entry.last_offset.is_some());
             let deleted: BTreeMap<&str, &LossEntry> = deleted.map(|entry| (entry.partition.as_str(), entry)).collect();
             total.entries.retain(|earlier| {
                 let is_included = deleted.get(earlier.partition.as_str()).is_some_and(|later| covers(later, earlier));
@@ -188,7 +185,7 @@ impl Outline {
     /// Returns the topics that lose records to free space, by a cleanup or by a limit.
     pub(crate) fn paying_topics(&self) -> BTreeSet<String> {
         let cleanups = self.steps.iter().filter(|step| step.task == OutlineTask::Cleanup);
-        let deleted = cleanups.flat_map(|step| step.cost.lost()).filter(|entry| entry.cause == LossCause::Plan);
+        let deleted = cleanups.flat_map(|step| step.cost.loss.deleted_by_plan());
         let limited = self.limits().filter(|limit| limit.deletes_records());
         deleted.map(topic_of).chain(limited.map(|limit| limit.topic.clone())).collect()
     }
@@ -210,15 +207,8 @@ impl Outline {
 impl OutlineStep {
     /// Returns a step that costs nothing.
     pub(crate) fn new(task: OutlineTask, title: String) -> Self {
-        Self {
-            task,
-            code: None,
-            title,
-            effect: String::new(),
-            seconds: 0,
-            cost: StepCost::default(),
-            details: Vec::new(),
-        }
+        let cost = StepCost::default();
+        Self { task, code: None, title, effect: String::new(), seconds: 0, cost, details: Vec::new() }
     }
 
     /// Returns the topics of a limit whose loss could not be counted. No confirmation of a route covers those.
@@ -290,9 +280,7 @@ pub(crate) fn topic_of(entry: &LossEntry) -> String {
     if let Some(whole_topic) = entry.partition.strip_suffix("-*") {
         return whole_topic.to_owned();
     }
-    DirName::parse(&entry.partition)
-        .partition()
-        .map_or_else(|| entry.partition.clone(), |partition| partition.topic.clone())
+    entry.topic_partition().map_or_else(|| entry.partition.clone(), |partition| partition.topic)
 }
 
 /// Checks whether the range of `outer` includes that of `entry`. An unknown offset includes every other.

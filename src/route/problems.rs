@@ -10,7 +10,7 @@ use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
 use crate::check::verdict::StartupImpact;
 use crate::format::file_name::{FileKind, PartitionFile};
-use crate::log::{FindingCode, Severity};
+use crate::log::{FindingCode as Code, Severity};
 use crate::plan::loss::Unchecked;
 use crate::plan::preflight::{Problem, ProblemKind};
 
@@ -42,7 +42,7 @@ impl HostReport {
     }
 
     pub(crate) fn lack_of_inodes(&self) -> Option<&Problem> {
-        self.blocking().find(|problem| problem.finding.code == FindingCode::NoInodes)
+        self.blocking().find(|problem| problem.finding.code == Code::NoInodes)
     }
 
     /// Returns the problem of an evacuation that has begun.
@@ -51,7 +51,7 @@ impl HostReport {
     }
 
     pub(crate) fn read_only_volume(&self) -> Option<&Problem> {
-        self.problems.iter().find(|problem| problem.finding.code == FindingCode::ReadOnlyVolume)
+        self.problems.iter().find(|problem| problem.finding.code == Code::ReadOnlyVolume)
     }
 
     /// Returns the files of partitions that cannot be read.
@@ -70,12 +70,12 @@ impl HostReport {
 
     /// Returns the closed segments that have lost all their records, even if that loss was accepted.
     pub(crate) fn emptied_segments(&self) -> impl Iterator<Item = &Problem> {
-        self.problems.iter().filter(|problem| problem.finding.code == FindingCode::SegmentEmptied)
+        self.problems.iter().filter(|problem| problem.finding.code == Code::SegmentEmptied)
     }
 
     /// Returns the problem of a metadata log that is empty, or whose end is gone.
     pub(super) fn emptied_metadata(&self) -> Option<&Problem> {
-        let codes = [FindingCode::MetadataLog, FindingCode::MetadataDamaged];
+        let codes = [Code::MetadataLog, Code::MetadataDamaged];
         self.serious().find(|problem| codes.contains(&problem.finding.code) && problem.finding.file.is_none())
     }
 
@@ -83,7 +83,7 @@ impl HostReport {
     pub(crate) fn harmful_indexes(&self) -> impl Iterator<Item = &Problem> {
         // Rebuilding only the known transaction indexes would hide that others may be missing too.
         let knows_all_transactions = self.of_kind(ProblemKind::TxnIndexesUnread).is_none();
-        let indexes = self.serious().filter(|problem| problem.finding.code == FindingCode::IndexCorrupt);
+        let indexes = self.serious().filter(|problem| problem.finding.code == Code::IndexCorrupt);
         indexes.filter(move |problem| match PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default()) {
             PartitionFile::Segment { kind: FileKind::TimeIndex, .. } => true,
             PartitionFile::Segment { kind: FileKind::TxnIndex, .. } => knows_all_transactions,
@@ -125,10 +125,12 @@ impl HostReport {
 }
 
 pub(super) fn is_unreadable_file(problem: &Problem) -> bool {
-    problem.finding.code == FindingCode::Unreadable && problem.partition.is_some()
+    problem.finding.code == Code::Unreadable && problem.partition.is_some()
 }
 
 /// The kind of repair that is tried for a finding. Only making its plan shows whether it helps in a given state.
+///
+/// A code that `Cure::of` does not name gets `FixOrOutside`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cure {
     /// krescue sees the wrong files, or not all of them. Until that is fixed, any repair could destroy data.
@@ -141,10 +143,9 @@ pub(super) enum Cure {
     Recover,
     /// An acceptance, if no other broker can bring the records back.
     Accept,
-    /// `preflight --fix` if the rule found a safe repair. Otherwise the finding names a step outside krescue.
+    /// `preflight --fix` if the rule found a safe repair. Otherwise the finding names a step outside krescue, or needs
+    /// none.
     FixOrOutside,
-    /// The finding describes a plan or a check, or is about a running broker. It never blocks a start.
-    None,
 }
 
 impl Cure {
@@ -155,12 +156,7 @@ impl Cure {
         if can_accept(problem) {
             return Self::Accept;
         }
-        Self::of_code(problem.finding.code)
-    }
-
-    fn of_code(code: FindingCode) -> Self {
-        use FindingCode as Code;
-        match code {
+        match problem.finding.code {
             Code::NotMounted
             | Code::ReadOnlyVolume
             | Code::LockHeld
@@ -195,70 +191,13 @@ impl Cure {
             | Code::Refused
             | Code::UncleanStop => Self::Recover,
             Code::EndBelowHighWatermark | Code::SegmentEmptied => Self::Accept,
-            Code::IndexCorrupt
-            | Code::LeaderEpochsChanged
-            | Code::CheckpointMalformed
-            | Code::PartitionMetadata
-            | Code::Leftover
-            | Code::ForeignName
-            | Code::DuplicatePartition
-            | Code::NoInodes
-            | Code::WrongOwner
-            | Code::OpenFilesLimit
-            | Code::MapCountLimit
-            | Code::HeapLimit
-            | Code::ControllerAway
-            | Code::NotAFile
-            | Code::PortInUse
-            | Code::SegmentTooLarge
-            | Code::SegmentMissing
-            | Code::ConfigInvalid
-            | Code::MetadataIncompatible
-            | Code::ZookeeperAway
-            | Code::ZookeeperSession
-            | Code::Volume
-            | Code::HostAdvice
-            | Code::FutureTimestamp
-            | Code::NotLookedAt => Self::FixOrOutside,
-            Code::DecisionRefused
-            | Code::DecisionTaken
-            | Code::ReleaseNotCompared
-            | Code::TopicConfigUnknown
-            | Code::TopicConfigUnused
-            | Code::Truncated
-            | Code::WholeBatchCut
-            | Code::NoEffect
-            | Code::LastInSyncCopy
-            | Code::OtherReplicas
-            | Code::ClusterNotAsked
-            | Code::LogStartMoves
-            | Code::NotMirrored
-            | Code::GroupsBelowStart
-            | Code::CleanerGaveUp
-            | Code::StopTooSlow
-            | Code::ControlledShutdown
-            | Code::BelowMinIsr
-            | Code::CrashCost
-            | Code::BootTime
-            | Code::FailedDisk
-            | Code::MetadataLost
-            | Code::RetentionSuspended
-            | Code::FactsMissing
-            | Code::ManualStep
-            | Code::RetentionUnknown
-            | Code::TieredStorage
-            | Code::RangeRepaired
-            | Code::RangeDropped
-            | Code::SalvageEffect
-            | Code::SpaceStillMissing
-            | Code::HangingTransaction => Self::None,
+            _ => Self::FixOrOutside,
         }
     }
 }
 
 /// Checks whether a problem needs the operator, whatever the plans before it change.
 pub(super) fn outlasts_repairs(problem: &Problem) -> bool {
-    use FindingCode as Code;
     let codes =
         [Code::ForeignName, Code::ControllerAway, Code::ConfigInvalid, Code::OpenFilesLimit, Code::MapCountLimit];
     problem.fixes.is_empty() && codes.contains(&problem.finding.code)
@@ -266,6 +205,6 @@ pub(super) fn outlasts_repairs(problem: &Problem) -> bool {
 
 /// Checks whether a replica lacks records before its end. A follower gets those back only by fetching the whole log.
 pub(crate) fn needs_refetch(problem: &Problem) -> bool {
-    let is_emptied = problem.finding.code == FindingCode::SegmentEmptied && problem.finding.severity == Severity::Loss;
+    let is_emptied = problem.finding.code == Code::SegmentEmptied && problem.finding.severity == Severity::Loss;
     is_emptied || matches!(problem.kind, ProblemKind::RemovedHead | ProblemKind::RemovedMiddle)
 }

@@ -14,6 +14,7 @@ use super::relief::{self, full_at};
 use super::step::{Stage, copy_seconds, need};
 use super::{RouteAttempt, RouteStep, SpaceOptions, Unread};
 use crate::plan::budget::{SHORT_SECONDS, VolumeBudget};
+use crate::plan::cleanup::Remedy;
 use crate::plan::volumes::{Horizon, Pressure, QUOTA_EFFECT_SECONDS, RESCUE_SECONDS, UsageCause, float, rounded_bytes};
 
 /// Below this many bytes per second, a request of Kafka's default size may be delayed until it times out.
@@ -38,12 +39,10 @@ impl Shortfall<'_> {
     /// Returns a quota that slows the flood. Returns `None` unless it is below both the present writes and three
     /// quarters of the `current` quota. If the volume leaves no time to try a second quota, the first is the lowest.
     fn quota(&self, space: SpaceOptions<'_>, current: Option<u64>) -> Option<RouteStep> {
-        if !is_flood(self.budget, self.topic) || space.attempts.contains_key(&RouteAttempt::Quota) {
+        if !is_flood(self.budget, self.topic) || space.has_tried(RouteAttempt::Quota) {
             return None;
         }
-        let projections =
-            space.budgets.iter().filter_map(|budget| budget.pressure.as_ref()).map(|pressure| &pressure.projection);
-        let rates = projections.flat_map(|projection| projection.topic_rates());
+        let rates = space.pressures().flat_map(|pressure| pressure.projection.topic_rates());
         let here: u64 = rates.filter(|(topic, _)| !is_flood(self.budget, topic)).map(|(_, rate)| rate).sum();
         let elsewhere = space.cluster.and_then(|cluster| cluster.other_writes).unwrap_or(0);
         let lowest = here.max(elsewhere).saturating_mul(BYSTANDER_FACTOR).max(MIN_QUOTA).next_multiple_of(1024);
@@ -75,7 +74,7 @@ impl Shortfall<'_> {
 }
 
 /// Checks whether `topic` floods the volume, alone or together with others.
-fn is_flood(budget: &VolumeBudget, topic: &str) -> bool {
+pub(super) fn is_flood(budget: &VolumeBudget, topic: &str) -> bool {
     budget.topic() == Some(topic) || budget.growers.iter().any(|grower| grower == topic)
 }
 
@@ -93,7 +92,7 @@ fn at_start<'a>(space: SpaceOptions<'_>, budget: &'a VolumeBudget, gain: u64) ->
 pub(super) fn before_start(space: SpaceOptions<'_>, budget: &VolumeBudget, gain: u64) -> Stage<Option<RouteStep>> {
     match at_start(space, budget, gain) {
         // The writes under an earlier quota are judged once the broker runs.
-        Some(late) if space.cluster.is_none_or(|cluster| cluster.quota.is_none()) => late.measured_quota(space),
+        Some(late) if !space.has_quota() => late.measured_quota(space),
         _ => ControlFlow::Continue(None),
     }
 }
@@ -107,9 +106,8 @@ pub(super) fn after_start(space: SpaceOptions<'_>, budget: &VolumeBudget, gain: 
 
 /// Returns the `last` step of a stopped broker, after a stop of the producers if they would fill a volume at once.
 pub(super) fn stop_before(space: SpaceOptions<'_>, last: NextStep) -> NextStep {
-    let is_slowed = space.cluster.is_some_and(|cluster| cluster.quota.is_some());
     match space.budgets.iter().find(|budget| budget.is_short(0)) {
-        Some(budget) if !is_slowed => {
+        Some(budget) if !space.has_quota() => {
             StepKind::StopProducers { topic: budget.growing_topic().map(str::to_owned), then: Box::new(last) }.into()
         }
         _ => last,
@@ -157,8 +155,7 @@ fn while_served<'a>(
     let is_freeing = |step: &RouteStep| matches!(step.manual(), Some(StepKind::AwaitFreeing { bytes: 1.., .. }));
     let remedy_s = if let Some(seconds) = changes.map(RouteStep::seconds).max() {
         // The log cleaner waits for no retention check.
-        let is_cleaned =
-            remedies.iter().any(|step| matches!(step, RouteStep::Relieve(change) if change.remedy.bounds_growth()));
+        let is_cleaned = remedies.iter().filter_map(RouteStep::remedy).any(Remedy::bounds_growth);
         if is_cleaned { seconds } else { seconds.max(budget.limit_seconds()) }
     } else if let Some(seconds) = budget.limit_due_in()
         && remedies.iter().any(is_freeing)
@@ -191,15 +188,14 @@ fn has_newer_limit(space: SpaceOptions<'_>, pressure: &Pressure, topic: &str) ->
 
 /// Returns the step about this host's temporary quota: to lift it, or the reason why it must stay.
 pub(super) fn settle_quota(space: SpaceOptions<'_>) -> Option<RouteStep> {
-    let known = space.budgets.iter().filter_map(|budget| Some((budget, budget.pressure.as_ref()?)));
-    let volumes: Vec<_> = known.collect();
-    let age = volumes.iter().find_map(|(_, pressure)| pressure.quota_age)?;
-    if space.attempts.contains_key(&RouteAttempt::LiftQuota) {
+    let age = space.pressures().find_map(|pressure| pressure.quota_age)?;
+    if space.has_tried(RouteAttempt::LiftQuota) {
         return None;
     }
     let layout = relief::layout(space, Horizon::Rescue(RESCUE_SECONDS));
     let peaks = layout.peaks();
-    for (index, (budget, pressure)) in volumes.into_iter().enumerate() {
+    let volumes = space.budgets.iter().filter_map(|budget| Some((budget, budget.pressure.as_ref()?)));
+    for (index, (budget, pressure)) in volumes.enumerate() {
         let dir = budget.dirs.first()?.clone();
         let topics = match budget.growing_topic() {
             Some(flood) => [flood.to_owned()].into(),

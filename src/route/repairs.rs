@@ -7,12 +7,12 @@ use std::ops::ControlFlow;
 
 use super::next_step::{NextStep, StepKind};
 use super::problems::{Cure, needs_refetch};
-use super::step::{Stage, end_with};
+use super::step::{Stage, end_with, has_repair};
 use super::{AttemptOutcome, RouteAttempt, RouteFacts, RouteStep};
 use crate::check::report::HostReport;
 use crate::check::verdict::StartupImpact;
 use crate::log::{FindingCode, Severity};
-use crate::plan::loss::RecordState;
+use crate::plan::loss::LossEntry;
 use crate::plan::preflight::Problem;
 
 /// A kind of repair. The driver finds its exact operations by trying to plan it.
@@ -80,7 +80,7 @@ fn candidates(facts: RouteFacts<'_>) -> Vec<Candidate> {
         // The later repairs are planned for a release and a configuration, so those must be right first.
         all.push(Candidate::Manual(NextStep::fix(wrong)));
     }
-    if has_lost_records(report) {
+    if report.loss.unaccepted().any(LossEntry::is_missing_or_damaged) {
         all.push(Candidate::Plan(RouteRepair::RestoreFromMove));
     }
     if report.harmful_indexes().next().is_some() {
@@ -116,11 +116,6 @@ pub(super) fn await_voters(facts: RouteFacts<'_>) -> Option<NextStep> {
     Some(NextStep::from(StepKind::StartVoters).with_code(NextStep::OTHER_REPLICAS))
 }
 
-fn has_lost_records(report: &HostReport) -> bool {
-    let mut open = report.loss.entries.iter().filter(|entry| entry.is_data_loss() && !entry.accepted);
-    open.any(|entry| matches!(entry.state, RecordState::Missing | RecordState::Damaged))
-}
-
 pub(super) fn find_repair(code: FindingCode) -> NextStep {
     NextStep::from(StepKind::FindRepair).about(code)
 }
@@ -133,9 +128,9 @@ pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> St
     for candidate in candidates(facts) {
         let manual = match candidate {
             Candidate::Manual(step) => step,
-            Candidate::Plan(repair) => match facts.space.attempts.get(&RouteAttempt::Repair(repair)) {
+            Candidate::Plan(repair) => match outcome(facts, repair) {
                 None | Some(AttemptOutcome::LacksSpace) => {
-                    if !steps.iter().any(|step| matches!(step, RouteStep::Repair(earlier) if *earlier == repair)) {
+                    if !has_repair(steps, &[repair]) {
                         steps.push(RouteStep::Repair(repair));
                     }
                     has_plan = true;
@@ -197,7 +192,7 @@ fn allows_salvage_of(step: &NextStep, problem: &Problem) -> bool {
 /// Returns the problems that forbid the start, apart from those that `steps` make room for.
 fn still_blocking<'a>(report: &'a HostReport, steps: &[RouteStep]) -> impl Iterator<Item = &'a Problem> + use<'a> {
     let has_room = steps.iter().any(RouteStep::makes_room);
-    let has_inodes = steps.iter().any(|step| matches!(step, RouteStep::Repair(RouteRepair::FreeInodes)));
+    let has_inodes = has_repair(steps, &[RouteRepair::FreeInodes]);
     report.blocking().filter(move |problem| {
         let is_cured = has_room && Cure::of(problem) == Cure::FreeSpace
             || has_inodes && problem.finding.code == FindingCode::NoInodes;
@@ -211,7 +206,7 @@ pub(super) fn check_batches() -> NextStep {
 
 /// Adds `repair`, and returns whether it is available. If the operator must do something first, the route ends there.
 pub(super) fn try_plan(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, repair: RouteRepair) -> Stage<bool> {
-    match facts.space.attempts.get(&RouteAttempt::Repair(repair)) {
+    match outcome(facts, repair) {
         None | Some(AttemptOutcome::LacksSpace) => {
             steps.push(RouteStep::Repair(repair));
             ControlFlow::Continue(true)
@@ -221,11 +216,13 @@ pub(super) fn try_plan(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, repair
     }
 }
 
+pub(super) fn outcome(facts: RouteFacts<'_>, repair: RouteRepair) -> Option<&AttemptOutcome> {
+    facts.space.attempts.get(&RouteAttempt::Repair(repair))
+}
+
 /// Ends the route with `step`. If that waits for other replicas, an election is tried first.
 pub(super) fn end_with_manual<T>(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, step: NextStep) -> Stage<T> {
-    if step.has_code(NextStep::OTHER_REPLICAS)
-        && !facts.space.attempts.contains_key(&RouteAttempt::Repair(RouteRepair::Elect))
-    {
+    if step.has_code(NextStep::OTHER_REPLICAS) && outcome(facts, RouteRepair::Elect).is_none() {
         return end_with(steps, RouteStep::Repair(RouteRepair::Elect));
     }
     end_with(steps, step)

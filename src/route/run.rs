@@ -16,7 +16,7 @@ use super::next_step::{NextStep, StepKind};
 use super::outline::{CountedEnd, Outline, OutlineStep, OutlineTask, StepCost, covers, topic_of};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::verdict::{Label, StartVerdict};
-use crate::plan::loss::{LossCause, LossEntry, RecordState};
+use crate::plan::loss::{LossEntry, RecordState};
 use crate::plan::{Class, PendingLimit};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -30,7 +30,7 @@ const SETTLE_MS: i64 = 60_000;
 const MAX_ALIKE: usize = 4;
 
 /// What a run has done so far.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Run {
     pub(crate) consent: Consent,
     /// The kind of each step that was taken, and when it ended.
@@ -72,7 +72,7 @@ pub(crate) enum Halt {
 
 impl Run {
     pub(crate) fn new(consent: Consent) -> Self {
-        Self { consent, taken: Vec::new(), was_up: false, released_at: None, watch_until: None, settles_at: None }
+        Self { consent, ..Self::default() }
     }
 
     /// Notes that `step` has ended at this time, with the cost of its real plan.
@@ -204,13 +204,12 @@ impl Run {
     }
 
     fn decide_plan(&self, step: &OutlineStep) -> Decision {
-        if let Some(excess) = self.consent.unconfirmed(step) {
-            return Decision::Ask(Halt::Beyond(excess));
-        }
-        // Its plan only names what the check has found.
-        if step.task == OutlineTask::AcceptLoss
-            && let Some(excess) = self.consent.excess(step, &step.cost)
-        {
+        let excess = match step.task {
+            // Its plan only names what the check has found, so its cost is known already.
+            OutlineTask::AcceptLoss => self.consent.excess(step, &step.cost),
+            _ => self.consent.unconfirmed(step),
+        };
+        if let Some(excess) = excess {
             return Decision::Ask(Halt::Beyond(excess));
         }
         // A volume may need many moves and files, and each of those is another one.
@@ -269,19 +268,15 @@ impl Run {
 
 /// Returns the step that is due. A limit does not wait until the operator has stopped the producers.
 pub(crate) fn due_step<'a>(report: &HostReport, next: &NextStep, outline: &'a Outline) -> Option<&'a OutlineStep> {
-    let awaits_producers = matches!(next.kind, StepKind::StopProducers { .. });
+    let awaits_producers = report.broker == BrokerState::Running && matches!(next.kind, StepKind::StopProducers { .. });
     match outline.steps.as_slice() {
-        [_, limit, ..]
-            if awaits_producers && report.broker == BrokerState::Running && !limit.cost.limits.is_empty() =>
-        {
-            Some(limit)
-        }
+        [_, limit, ..] if awaits_producers && !limit.cost.limits.is_empty() => Some(limit),
         steps => steps.first(),
     }
 }
 
 /// A confirmed outline, and what is left of it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Consent {
     shown: Arc<Outline>,
     /// The records that the shown steps delete, and those that the applied ones have deleted.
@@ -306,7 +301,7 @@ impl Deleted {
         if !matches!(task, OutlineTask::Cleanup | OutlineTask::Limit) {
             return;
         }
-        for entry in cost.lost().filter(|entry| entry.cause == LossCause::Plan) {
+        for entry in cost.loss.deleted_by_plan() {
             let Some(mut records) = entry.count.number() else { continue };
             if let Some((first, last)) = entry.first_offset.zip(entry.last_offset) {
                 let earlier = self.ranges.get(&entry.partition).copied();
@@ -364,8 +359,8 @@ impl Consent {
 
     /// Checks whether the outline had a step like `step`.
     pub(crate) fn has_shown(&self, step: &OutlineStep) -> bool {
-        let is_told_by_code = matches!(step.task, OutlineTask::Repair | OutlineTask::Outside);
-        self.shown.steps.iter().any(|shown| shown.task == step.task && (!is_told_by_code || shown.code == step.code))
+        let differs_by_code = matches!(step.task, OutlineTask::Repair | OutlineTask::Outside);
+        self.shown.steps.iter().any(|shown| shown.task == step.task && (!differs_by_code || shown.code == step.code))
     }
 
     /// Checks whether the outline had a cleanup, and left nothing for the operator to do in its place.
@@ -433,13 +428,12 @@ impl Consent {
     /// Checks whether `task` may run although it was not shown: it is usual beside the shown steps, and loses nothing
     /// itself.
     fn is_routine(&self, task: OutlineTask) -> bool {
+        let has = |shown| self.shown.has(shown);
         match task {
             OutlineTask::Fix | OutlineTask::Recover | OutlineTask::Cleanup => {
-                self.shown.has(OutlineTask::Start) || self.shown.has(OutlineTask::Stop)
+                has(OutlineTask::Start) || has(OutlineTask::Stop)
             }
-            OutlineTask::Move => [OutlineTask::Cleanup, OutlineTask::Limit, OutlineTask::Quota]
-                .into_iter()
-                .any(|task| self.shown.has(task)),
+            OutlineTask::Move => has(OutlineTask::Cleanup) || has(OutlineTask::Limit) || has(OutlineTask::Quota),
             OutlineTask::LiftQuota => true,
             _ => false,
         }
@@ -454,7 +448,7 @@ impl Consent {
     fn more_records(&self, task: OutlineTask, cost: &StepCost) -> Option<Excess> {
         let mut total = self.spent.clone();
         total.add(task, cost);
-        for entry in cost.lost().filter(|entry| entry.cause == LossCause::Plan) {
+        for entry in cost.loss.deleted_by_plan() {
             let topic = topic_of(entry);
             let count = |by_topic: &BTreeMap<String, u64>| by_topic.get(&topic).copied().unwrap_or(0);
             let exceeds = match entry.count.number() {
@@ -492,13 +486,12 @@ impl Consent {
     }
 
     fn other_choice(&self, cost: &StepCost) -> Option<Excess> {
-        let shown = self.shown.costs();
-        if let Some((name, _)) =
-            cost.decisions.iter().find(|decision| !shown.clone().any(|by| by.decisions.contains(decision)))
-        {
+        let is_decided = |decision| self.shown.costs().any(|shown| shown.decisions.contains(decision));
+        if let Some((name, _)) = cost.decisions.iter().find(|&decision| !is_decided(decision)) {
             return Some(Excess::Decision(name.clone()));
         }
-        cost.files.iter().find(|file| !shown.clone().any(|by| by.files.contains(*file))).cloned().map(Excess::File)
+        let other = cost.files.iter().find(|file| !self.shown.costs().any(|shown| shown.files.contains(*file)))?;
+        Some(Excess::File(other.clone()))
     }
 
     fn higher_risk(&self, task: OutlineTask, cost: &StepCost) -> Option<Excess> {

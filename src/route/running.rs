@@ -13,17 +13,15 @@ use super::relief::{self, ReliefSteps};
 use super::repairs::end_with_manual;
 use super::step::{End, Stage, end_with, need};
 use super::stopped::find_lost_records;
-use super::{BrokerControl, Route, RouteAttempt, RouteFacts, RouteStep, SpaceOptions, Unread, producers};
+use super::{Route, RouteAttempt, RouteFacts, RouteStep, SpaceOptions, Unread, producers};
 use crate::check::health::controller::{NoLeaderView, QuorumCause};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::health::{Health, HealthCause};
-use crate::check::report::HostReport;
-use crate::check::verdict::{Label, StartVerdict};
+use crate::check::verdict::Label;
 use crate::log::FindingCode;
 use crate::observe::server_log::StartupPhase;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, VolumeGoal};
-use crate::plan::loss::OtherCopies;
 use crate::plan::preflight::ProblemKind;
 use crate::plan::volumes::{Horizon, LogDirState, Pressure, RESCUE_SECONDS};
 use crate::terms::command_line::Subcommand;
@@ -60,7 +58,7 @@ pub(super) fn route(facts: RouteFacts<'_>) -> Route {
     if route.unread.is_none() && !route.steps.iter().any(|step| matches!(step, RouteStep::SendLimits(_))) {
         route.later.extend(facts.space.choices.pending.iter().cloned());
     }
-    route.planned = planned_subject(facts, route.next_step());
+    route.planned = route.next_step().map_or_default(|first| planned_subject(facts, first));
     if let Some(step) = health.and_then(|health| health_first(health, route.planned)) {
         route.steps.insert(0, step.into());
         (route.planned, route.advice) = (Planned::Nothing, None);
@@ -68,34 +66,29 @@ pub(super) fn route(facts: RouteFacts<'_>) -> Route {
     route
 }
 
-fn planned_subject(facts: RouteFacts<'_>, first: Option<&RouteStep>) -> Planned {
+fn planned_subject(facts: RouteFacts<'_>, first: &RouteStep) -> Planned {
     let is_tight = facts.report.pressure.iter().any(Pressure::is_tight);
     match first {
-        None => Planned::Nothing,
-        Some(RouteStep::Manual(step)) => match &step.kind {
+        RouteStep::Manual(step) => match &step.kind {
             StepKind::Restart { .. } => Planned::Restart,
             StepKind::PauseProducers { .. } => Planned::FreesTightVolume,
             kind if kind.is_about_volume() && !is_tight => Planned::Precaution,
             _ => Planned::Advice,
         },
-        Some(
-            RouteStep::Repair(_)
-            | RouteStep::AskAboutFiles { .. }
-            | RouteStep::NameTopic { .. }
-            | RouteStep::AwaitLeaders { .. },
-        ) => Planned::Advice,
-        Some(RouteStep::SendLimits(_) | RouteStep::SlowProducers { .. } | RouteStep::LiftQuota) => {
-            Planned::FreesTightVolume
-        }
-        Some(_) if is_tight => Planned::FreesTightVolume,
-        Some(_) => Planned::Precaution,
+        RouteStep::Repair(_)
+        | RouteStep::AskAboutFiles(_)
+        | RouteStep::NameTopic { .. }
+        | RouteStep::AwaitLeaders { .. } => Planned::Advice,
+        RouteStep::SendLimits(_) | RouteStep::SlowProducers { .. } | RouteStep::LiftQuota => Planned::FreesTightVolume,
+        RouteStep::Cleanup(_) | RouteStep::Relieve(_) if is_tight => Planned::FreesTightVolume,
+        RouteStep::Cleanup(_) | RouteStep::Relieve(_) => Planned::Precaution,
     }
 }
 
 fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, advice: &mut Option<RouteStep>) -> Stage {
     let RouteFacts { report, space, .. } = facts;
     let has_offline_dir = report.of_kind(ProblemKind::Offline).is_some();
-    if !space.choices.pending.is_empty() && !space.attempts.contains_key(&RouteAttempt::SendLimits) {
+    if !space.choices.pending.is_empty() && !space.has_tried(RouteAttempt::SendLimits) {
         let mut limits = vec![RouteStep::SendLimits(space.choices.pending.clone())];
         // A limit that the operator has typed goes at once.
         if !has_offline_dir && space.choices.pending.iter().all(|limit| limit.is_proposed) {
@@ -119,7 +112,10 @@ fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, advice: &mut Opt
     if let Some(dir) = full
         && !space.broker.served.iter().any(|served| served == dir)
     {
-        free_offline_dir(space, dir, steps)?;
+        // Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
+        let bytes = space.budget_of(dir).map_or(0, VolumeBudget::missing);
+        let goal = VolumeGoal { dir: dir.to_owned(), bytes, topic: None };
+        free_space::add_steps(space, &[goal], Size::WithHeadroom, steps)?;
         return restart(space, dir, steps);
     }
     if full.is_none() {
@@ -138,13 +134,6 @@ fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, advice: &mut Opt
         Some(step) => end_with_manual(facts, steps, step),
         None => ControlFlow::Continue(()),
     }
-}
-
-/// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
-fn free_offline_dir(space: SpaceOptions<'_>, dir: &Path, steps: &mut Vec<RouteStep>) -> Stage {
-    let bytes = space.budget_of(dir).map_or(0, VolumeBudget::missing);
-    let goal = VolumeGoal { dir: dir.to_owned(), bytes, topic: None };
-    free_space::add_steps(space, &[goal], Size::WithHeadroom, steps)
 }
 
 fn restart(space: SpaceOptions<'_>, dir: &Path, steps: &mut Vec<RouteStep>) -> Stage {
@@ -212,7 +201,7 @@ fn relieve_served_volumes(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -
 }
 
 fn remedies(steps: &[RouteStep]) -> impl Iterator<Item = &Remedy> {
-    steps.iter().filter_map(|step| if let RouteStep::Relieve(change) = step { Some(&change.remedy) } else { None })
+    steps.iter().filter_map(RouteStep::remedy)
 }
 
 /// Restarts a broker whose deleted files make a volume tight. It would keep the segments that a limit deletes open too.
@@ -263,16 +252,7 @@ pub(crate) fn health_step(health: &Health) -> NextStep {
     health_first(health, Planned::Nothing).unwrap_or(NextStep::NOTHING)
 }
 
-/// Returns the login of a stopped broker, if a loss forbids its start and the other brokers may have those records.
-pub(super) fn login_before_loss(report: &HostReport, broker: &BrokerControl) -> Option<NextStep> {
-    if !broker.lacks_login || report.verdict() != Some(StartVerdict::DoNotStart) {
-        return None;
-    }
-    let mut losses = report.loss.entries.iter().filter(|entry| entry.is_data_loss() && !entry.accepted);
-    losses.any(|entry| entry.other_copies == OtherCopies::Unknown).then(|| log_in(Subcommand::Preflight))
-}
-
-fn log_in(command: Subcommand) -> NextStep {
+pub(super) fn log_in(command: Subcommand) -> NextStep {
     NextStep::from(StepKind::LogIn(command)).with_code("broker_login")
 }
 

@@ -46,8 +46,8 @@ pub(crate) enum RouteStep {
     SlowProducers { bytes_per_s: u64, lowest: u64 },
     /// Restores the quota from before, because the volumes last without it.
     LiftQuota,
-    /// Asks whether `files` are still needed, before a cleanup of `needed` bytes deletes any record.
-    AskAboutFiles { dir: PathBuf, needed: u64, files: Remedy, choices: Choices },
+    /// Asks about files that are not Kafka's, before a cleanup deletes any record.
+    AskAboutFiles(FilesQuestion),
     /// Asks whether a topic with unknown settings may lose records.
     NameTopic { dir: PathBuf, needed: u64, topic: String },
     /// Waits until the leader of `partition` has removed what it has deleted, which lowers the `needed` bytes.
@@ -61,6 +61,15 @@ pub(crate) enum RouteStep {
 pub(crate) struct ClusterChange {
     pub(crate) dir: PathBuf,
     pub(crate) remedy: Remedy,
+}
+
+/// Whether `files` are still needed, while the volume of `dir` lacks the `needed` bytes.
+#[derive(Debug, Clone)]
+pub(crate) struct FilesQuestion {
+    pub(crate) dir: PathBuf,
+    pub(crate) needed: u64,
+    pub(crate) files: Remedy,
+    pub(crate) choices: Choices,
 }
 
 /// Why a route has no more steps before its last stage.
@@ -82,6 +91,11 @@ pub(super) fn end_with<T>(steps: &mut Vec<RouteStep>, step: impl Into<RouteStep>
 /// Returns a `fact`, or ends the route until the driver has read it.
 pub(super) fn need<T>(fact: Option<T>, unread: impl FnOnce() -> Unread) -> Stage<T> {
     fact.map_or_else(|| ControlFlow::Break(End::Unread(unread())), ControlFlow::Continue)
+}
+
+/// Checks whether `steps` have one of the `repairs`.
+pub(super) fn has_repair(steps: &[RouteStep], repairs: &[RouteRepair]) -> bool {
+    steps.iter().any(|step| matches!(step, RouteStep::Repair(repair) if repairs.contains(repair)))
 }
 
 impl Route {
@@ -107,11 +121,13 @@ impl<T: Into<NextStep>> From<T> for RouteStep {
 }
 
 impl RouteStep {
+    /// Returns its remedy, if that needs a running broker.
+    pub(super) fn remedy(&self) -> Option<&Remedy> {
+        if let Self::Relieve(change) = self { Some(&change.remedy) } else { None }
+    }
+
     pub(crate) fn move_while_running(&self) -> Option<&Remedy> {
-        match self {
-            Self::Relieve(change) if change.remedy.is_move() => Some(&change.remedy),
-            _ => None,
-        }
+        self.remedy().filter(|remedy| remedy.is_move())
     }
 
     /// Returns the name under which the failure of its plan is remembered.
@@ -130,7 +146,7 @@ impl RouteStep {
             Self::SlowProducers { .. } => RouteAttempt::Quota,
             Self::LiftQuota => RouteAttempt::LiftQuota,
             Self::NameTopic { .. } => RouteAttempt::NameTopic,
-            Self::AskAboutFiles { .. } | Self::AwaitLeaders { .. } | Self::Manual(_) => return None,
+            Self::AskAboutFiles(_) | Self::AwaitLeaders { .. } | Self::Manual(_) => return None,
         })
     }
 
@@ -138,21 +154,18 @@ impl RouteStep {
     pub(crate) fn limits(&self) -> Vec<PendingLimit> {
         match self {
             Self::SendLimits(limits) => limits.clone(),
-            Self::Relieve(change) => {
-                change.remedy.request().map_or(Vec::new(), |request| PendingLimit::of(&request, true))
-            }
+            Self::Relieve(change) => change.remedy.request().map_or_default(|request| PendingLimit::of(&request, true)),
             _ => Vec::new(),
         }
     }
 
     /// Checks whether it frees a volume that Kafka does not serve.
     pub(super) fn makes_room(&self) -> bool {
-        matches!(self, Self::Cleanup(_) | Self::AskAboutFiles { .. })
+        matches!(self, Self::Cleanup(_) | Self::AskAboutFiles(_))
     }
 
-    /// Checks whether it moves a partition of a topic that fills a volume, so that the forecast no longer holds.
-    pub(super) fn moves_growth(&self) -> bool {
-        matches!(self, Self::Cleanup(volumes) if volumes.iter().any(VolumeCleanup::moves_growth))
+    pub(super) fn is_quota(&self) -> bool {
+        matches!(self, Self::SlowProducers { .. })
     }
 
     /// Returns the kind of a step that needs no plan.

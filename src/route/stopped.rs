@@ -11,16 +11,18 @@ use super::next_step::{Consumers, NextStep, StepKind};
 use super::outline::OutlineTask;
 use super::problems::{Cure, is_unreadable_file, outlasts_repairs};
 use super::relief::ahead;
-use super::repairs::{self, check_batches, end_with_manual, find_repair, try_plan};
-use super::running::login_before_loss;
-use super::step::{End, Stage, end_with, need};
-use super::{AttemptOutcome, BrokerControl, RouteAttempt, RouteFacts, RouteRepair, RouteStep, Unread, producers};
+use super::repairs::{self, check_batches, end_with_manual, find_repair, outcome, try_plan};
+use super::running::log_in;
+use super::step::{End, Stage, end_with, has_repair, need};
+use super::{AttemptOutcome, BrokerControl, RouteFacts, RouteRepair, RouteStep, Unread, producers};
 use crate::check::report::{HostReport, Stage as ReportStage};
 use crate::check::verdict::{StartVerdict, is_unreadable};
 use crate::log::FindingCode;
+use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{CleanerNeed, VolumeGoal};
 use crate::plan::loss::{GroupEffect, LossCause, LossEntry, OtherCopies, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
+use crate::terms::command_line::Subcommand;
 
 /// Runs the stages in order. If a repair leaves the route open, the start and the steps after it are still added, so
 /// that the operator sees the whole way.
@@ -56,7 +58,7 @@ pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> St
 
 /// Returns the consumers that would skip new records, because a log that no other replica continues has lost its end.
 fn consumers_to_reset(report: &HostReport, steps: &[RouteStep]) -> Option<Consumers> {
-    let has_step = |wanted| steps.iter().any(|step| matches!(step, RouteStep::Repair(repair) if *repair == wanted));
+    let has_step = |repair| has_repair(steps, &[repair]);
     let mut groups = BTreeSet::new();
     let mut unknown = BTreeSet::new();
     for entry in &report.loss.entries {
@@ -101,23 +103,25 @@ fn needs_acceptance(facts: RouteFacts<'_>, steps: &[RouteStep]) -> bool {
     let is_open_loss = |entry: &LossEntry| {
         (entry.cause, entry.state) == (LossCause::AlreadyLost, RecordState::Missing) && !entry.accepted
     };
-    let is_last = |step: &RouteStep| {
-        let brings_nothing_back = matches!(
-            step,
-            RouteStep::Repair(RouteRepair::Recover | RouteRepair::Metadata | RouteRepair::RebuildIndexes)
-        );
-        brings_nothing_back || manual_task(step) == Some(OutlineTask::Check)
+    let brings_nothing_back = |step: &RouteStep| match step {
+        RouteStep::Repair(RouteRepair::Recover | RouteRepair::Metadata | RouteRepair::RebuildIndexes) => true,
+        _ => manual_task(step) == Some(OutlineTask::Check),
     };
-    steps.last().is_some_and(is_last)
-        && !steps.iter().any(|step| matches!(step, RouteStep::Repair(RouteRepair::AcceptLoss | RouteRepair::Refetch)))
+    steps.last().is_some_and(brings_nothing_back)
+        && !has_repair(steps, &[RouteRepair::AcceptLoss, RouteRepair::Refetch])
         && outcome(facts, RouteRepair::AcceptLoss).is_none()
         && facts.report.blocking().any(|problem| Cure::of(problem) == Cure::Accept)
         && facts.report.loss.entries.iter().any(is_open_loss)
 }
 
 fn repair_and_start(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
-    if let Some(login) = login_before_loss(facts.report, facts.space.broker) {
-        return end_with(steps, login);
+    let report = facts.report;
+    // The other brokers may have the records whose loss forbids the start.
+    if facts.space.broker.lacks_login
+        && report.verdict() == Some(StartVerdict::DoNotStart)
+        && report.loss.unaccepted().any(|entry| entry.other_copies == OtherCopies::Unknown)
+    {
+        return end_with(steps, log_in(Subcommand::Preflight));
     }
     let unrepaired = repairs::add_steps(facts, steps)?;
     start(facts, unrepaired, steps)
@@ -140,10 +144,7 @@ pub(crate) fn end_crash_loop(report: &HostReport, broker: &BrokerControl) -> Opt
 
 /// Checks whether the first step is needed whatever a scan will find.
 pub(crate) fn is_certain_before_scan(report: &HostReport, broker: &BrokerControl) -> bool {
-    if end_crash_loop(report, broker).is_some() {
-        return true;
-    }
-    if report.of_kind(ProblemKind::UnfinishedCompaction).is_some() {
+    if end_crash_loop(report, broker).is_some() || report.of_kind(ProblemKind::UnfinishedCompaction).is_some() {
         return true;
     }
     let sees_wrong_files = report.blocking().any(|problem| Cure::of(problem) == Cure::Host);
@@ -174,7 +175,7 @@ fn make_files_usable(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage
     }
     // Any other change would keep the interrupted job from being resumed.
     if let Some(split) = report.problems.iter().find(|problem| problem.kind == ProblemKind::HalfSplit) {
-        return end_with(steps, follow_advice(split).about(split.finding.code));
+        return end_with(steps, NextStep::follow_advice(split));
     }
     if report.unreadable_files().next().is_some() {
         if !facts.is_scanned {
@@ -205,15 +206,10 @@ fn free_volumes(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     if is_start_blocked {
         need(facts.has_repair_needs.then_some(()), || Unread::RepairNeeds(repairs::wanted(facts)))?;
     }
-    let mut goals = Vec::new();
-    for budget in space.budgets {
-        let bytes = budget.missing();
-        if let Some(dir) = budget.dirs.first()
-            && bytes > 0
-        {
-            goals.push(VolumeGoal { dir: dir.clone(), bytes, topic: None });
-        }
-    }
+    let goal = |budget: &VolumeBudget| {
+        Some(VolumeGoal { dir: budget.dirs.first()?.clone(), bytes: budget.missing(), topic: None })
+    };
+    let goals: Vec<_> = space.budgets.iter().filter_map(goal).filter(|goal| goal.bytes > 0).collect();
     if let Some(full) = report.lack_of_space()
         && goals.is_empty()
     {
@@ -249,10 +245,8 @@ fn has_volume_with_space(facts: RouteFacts<'_>) -> bool {
 fn start(facts: RouteFacts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<RouteStep>) -> Stage {
     let report = facts.report;
     let is_recovery_killed = report.last_stop.as_ref().is_some_and(|stop| stop.series.is_recovery_killed);
-    let has_recovery = |steps: &[RouteStep]| {
-        steps.iter().any(|step| matches!(step, RouteStep::Repair(RouteRepair::Recover | RouteRepair::SkipRecovery)))
-    };
-    if is_recovery_killed && facts.is_scanned && !has_recovery(steps) {
+    let recoveries = [RouteRepair::Recover, RouteRepair::SkipRecovery];
+    if is_recovery_killed && facts.is_scanned && !has_repair(steps, &recoveries) {
         try_plan(facts, steps, RouteRepair::SkipRecovery)?;
     }
     if let Some(step) = unrepaired {
@@ -262,7 +256,7 @@ fn start(facts: RouteFacts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Ro
     let keeps_files = report.of_kind(ProblemKind::UnfinishedJob).is_some()
         || report.unsafe_first_start().is_some()
         || report.lack_of_records().is_some();
-    if facts.is_scanned && !keeps_files && !has_recovery(steps) {
+    if facts.is_scanned && !keeps_files && !has_repair(steps, &recoveries) {
         try_plan(facts, steps, RouteRepair::RecoverFaster)?;
     }
     let mut last = last_step(facts, steps)?;
@@ -271,7 +265,7 @@ fn start(facts: RouteFacts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Ro
         let restraints = ahead::steps_before_start(facts.space, steps)?;
         steps.extend(restraints);
         // The budgets do not have the effect of such steps. The check after them decides.
-        let is_changed = steps.iter().any(|step| step.makes_room() || matches!(step, RouteStep::SlowProducers { .. }));
+        let is_changed = steps.iter().any(|step| step.makes_room() || step.is_quota());
         if report.of_kind(ProblemKind::Refills).is_some() && !is_changed {
             last = producers::stop_before(facts.space, last);
         }
@@ -326,7 +320,7 @@ fn risk_of_start(facts: RouteFacts<'_>, steps: &[RouteStep]) -> Option<NextStep>
         return Some(step);
     }
     if let Some(job) = report.of_kind(ProblemKind::UnfinishedJob) {
-        return Some(follow_advice(job).about(job.finding.code));
+        return Some(NextStep::follow_advice(job));
     }
     if let Some(problem) = report.cleaner_needs.iter().find_map(|need| cleaner_warning(facts, need, steps)) {
         return Some(NextStep::fix(&problem).with_code(&problem.kind.name()));
@@ -335,7 +329,7 @@ fn risk_of_start(facts: RouteFacts<'_>, steps: &[RouteStep]) -> Option<NextStep>
         return Some(NextStep::fix(problem));
     }
     let problem = report.of_kind(ProblemKind::LastCopy).or_else(|| report.unsafe_first_start())?;
-    Some(follow_advice(problem).with_code(&problem.kind.name()))
+    Some(NextStep::follow_advice(problem).with_code(&problem.kind.name()))
 }
 
 /// Returns the warning that will remain after `steps`, if they leave the log cleaner too little room.
@@ -355,12 +349,4 @@ pub(super) fn find_lost_records(report: &HostReport) -> Option<NextStep> {
     let problem = report.lack_of_records()?;
     let code = if problem.kind == ProblemKind::OldDisk { &problem.kind.name() } else { NextStep::OTHER_REPLICAS };
     Some(NextStep::fix(problem).with_code(code))
-}
-
-fn follow_advice(problem: &Problem) -> NextStep {
-    StepKind::FollowAdvice(Box::new(problem.clone())).into()
-}
-
-fn outcome(facts: RouteFacts<'_>, repair: RouteRepair) -> Option<&AttemptOutcome> {
-    facts.space.attempts.get(&RouteAttempt::Repair(repair))
 }

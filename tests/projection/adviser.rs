@@ -397,7 +397,7 @@ impl<'a> Driver<'a> {
             RouteStep::Relieve(change) => self.change(change),
             RouteStep::SlowProducers { bytes_per_s, .. } => Ok(Action::SetQuota(*bytes_per_s as f64)),
             RouteStep::LiftQuota => Ok(Action::LiftQuota),
-            RouteStep::AskAboutFiles { dir, .. } => Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
+            RouteStep::AskAboutFiles(asked) => Ok(Action::DeleteFile { volume: volume_of(&asked.dir), file: 0 }),
             RouteStep::Manual(step) => Ok(self.manual(step)),
             RouteStep::NameTopic { .. } | RouteStep::AwaitLeaders { .. } | RouteStep::SendLimits(_) => {
                 panic!("the model has no cause for {step:?}")

@@ -382,6 +382,6 @@ fn a_confirmed_cleanup_is_not_replaced_by_a_question_about_an_unknown_file() {
         let choices = RouteChoices { keeps_unknown_files, ..RouteChoices::default() };
         scene.planner.ask(&scene.cluster, &choices, route::choose).steps.remove(0)
     };
-    assert!(matches!(first_step(false), RouteStep::AskAboutFiles { .. }));
+    assert!(matches!(first_step(false), RouteStep::AskAboutFiles(_)));
     assert!(matches!(first_step(true), RouteStep::Cleanup(_)));
 }

@@ -22,8 +22,8 @@ use crate::ops::offline::account::{CommitSource, commits_within};
 use crate::ops::retention::host_logs::{Extent, read_logs};
 use crate::plan::cleanup::{DeletionCost, GroupCommits};
 use crate::plan::loss::{
-    AffectedGroup, GroupEffect, LossAccount, LossCause, LossClaim, LossEntry, LossEvidence, LossOutlook, OtherCopies,
-    RecordState, Unchecked,
+    AffectedGroup, GroupEffect, LossAccount, LossCause, LossClaim, LossEntry, LossEvidence, LossOutlook, RecordState,
+    Unchecked, span,
 };
 use crate::plan::retention::{SegmentFacts, WhatIf, WhatIfScope};
 use crate::plan::{AdminPlan, AdminRequest, Class, PartitionPlan, PendingLimit, PlanKind, RecoveryPlan, Verdict};
@@ -85,16 +85,17 @@ pub(crate) fn of_offline(host: &Host, plan: &RecoveryPlan) -> StepCost {
 pub(crate) fn of_admin(plan: &AdminPlan, request: &AdminRequest) -> StepCost {
     let limits = PendingLimit::of(request, true);
     // A limit that no record has reached yet deletes records all the same.
-    let deletes_later = limits.iter().any(PendingLimit::deletes_records);
-    let of_limits = deletes_later.then(|| StepCost::of_limits(limits.clone()));
-    let own = StepCost {
+    if limits.iter().any(PendingLimit::deletes_records) {
+        return StepCost { loss: plan.loss.clone(), ..StepCost::of_limits(limits) };
+    }
+    StepCost {
         class: plan.class(),
         claim: LossEvidence::of_admin(plan).claim(),
         needs_phrase: PlanReview::of_admin(plan).confirmation("").shown != Phrase::Yes,
+        loss: plan.loss.clone(),
         limits,
         ..StepCost::default()
-    };
-    StepCost { loss: plan.loss.clone(), ..of_limits.unwrap_or(own) }
+    }
 }
 
 pub(super) fn of_start(account: &LossAccount) -> StepCost {
@@ -231,11 +232,7 @@ fn count_limits(
     limits: Vec<PendingLimit>,
     new_start: fn(&PartitionDeletion) -> Offset,
 ) -> (StepCost, BTreeMap<TopicPartition, PartitionDeletion>) {
-    let entry = |partition: &str, range| LossEntry {
-        other_copies: OtherCopies::None,
-        on_all_replicas: true,
-        ..LossEntry::new(partition, range, LossCause::Plan, RecordState::Valid)
-    };
+    let entry = |partition: &str, range| LossEntry::everywhere(partition, range, RecordState::Valid);
     let mut cost = StepCost::of_limits(limits);
     let mut all = BTreeMap::new();
     for limit in cost.limits.iter().filter(|limit| limit.deletes_records()) {
@@ -245,9 +242,8 @@ fn count_limits(
             continue;
         };
         let losing = deletions.iter().filter(|(_, deletion)| deletion.start < new_start(deletion));
-        cost.loss.merge(
-            losing.map(|(name, deletion)| entry(&name.to_string(), (Some(deletion.start), Some(new_start(deletion))))),
-        );
+        let range = |deletion: &PartitionDeletion| (Some(deletion.start), Some(new_start(deletion)));
+        cost.loss.merge(losing.map(|(name, deletion)| entry(&name.to_string(), range(deletion))));
         all.extend(deletions);
     }
     (cost, all)
@@ -354,10 +350,6 @@ fn offset_after(segments: &[SegmentFacts], bytes: u64) -> Option<Offset> {
         before += segment.bytes;
     }
     None
-}
-
-fn span(first: Offset, end: Offset) -> u64 {
-    u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
 }
 
 #[cfg(test)]

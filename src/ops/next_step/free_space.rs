@@ -10,7 +10,7 @@ use std::path::Path;
 
 use super::outline::TrialPreview;
 use super::repairs::RepairCandidate;
-use super::{Advisor, NoPlan, PreparedStep, Proposal, RequestStep, move_text};
+use super::{Advisor, NoPlan, PreparedStep, Proposal, RequestStep, move_text, step_of_error};
 use crate::check::report::{BrokerState, HostReport};
 use crate::client::Client;
 use crate::engine::StoredPlan;
@@ -41,12 +41,13 @@ use crate::present::cleanup::summary::{compacted_count_text, unselected_compacti
 use crate::present::cleanup::{list, refill_remark, size};
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::request::Request;
+use crate::present::partition_text::partition_count;
 use crate::present::route::limits_title;
-use crate::present::text::{bytes, plural, with_period};
+use crate::present::text::{bytes, with_period};
 use crate::route::free_space::{self, Size};
 use crate::route::next_step::{CleanupObstacle, NextStep, RestartCause, StepKind};
-use crate::route::{self, Cleanups, ClusterChange, ClusterState, RouteStep, ShortVolume, VolumeCleanup};
-use crate::terms::{CommandLine, Order, TopicPartition};
+use crate::route::{self, Cleanups, ClusterChange, ClusterState, FilesQuestion, RouteStep, ShortVolume, VolumeCleanup};
+use crate::terms::{CommandLine, Order};
 
 /// The inspection behind the cleanups of a route.
 pub(super) struct ReadCleanups {
@@ -63,17 +64,13 @@ impl ReadCleanups {
 }
 
 impl Advisor<'_> {
-    /// Reads what can be freed on the volumes of `goals`.
-    ///
-    /// # Errors
-    ///
-    /// Returns what the operator must do before any cleanup.
+    /// Reads what can be freed on the volumes of `goals`. The error is what the operator must do before any cleanup.
     pub(super) fn read_cleanups(
         &self,
         mut goals: Vec<VolumeGoal>,
         budgets: &[VolumeBudget],
     ) -> Result<ReadCleanups, Box<NextStep>> {
-        let refusal = |error: OpError| Box::new(Proposal::outside(&error).shown);
+        let refusal = |error: OpError| Box::new(step_of_error(&error));
         if goals.is_empty() {
             return Err(Box::new(NextStep::NOTHING));
         }
@@ -124,14 +121,14 @@ impl Advisor<'_> {
         }
         if let Err(error) = check_dirs_offline(self.host, &[dir.to_owned()]) {
             if !self.host.offline_dirs().any(|offline| offline == dir) {
-                return Err(Box::new(Proposal::outside(&error).shown));
+                return Err(Box::new(step_of_error(&error)));
             }
             let dir = dir.to_owned();
             let stop = hold_line(self.host);
             return Err(Box::new(StepKind::Restart { dir, stop, cause: RestartCause::FilesAreOpen }.into()));
         }
         let access = HostAccess { batches: self.host.access().batches, ..HostAccess::PLAN_WITH_METADATA };
-        self.host.reopen(access).map(Some).map_err(|error| Box::new(Proposal::outside(&error).shown))
+        self.host.reopen(access).map(Some).map_err(|error| Box::new(step_of_error(&error)))
     }
 
     fn inspect(&self, host: &Host, dir: &Path, choices: Choices) -> Result<CleanupInspection, OpError> {
@@ -182,13 +179,9 @@ impl Advisor<'_> {
         for step in [Some(step.clone()), step.without_backup()].into_iter().flatten() {
             match self.trial(&step) {
                 Ok(Some(plan)) => {
-                    let mut proposal =
-                        step.propose(&(cleanup_action(&plan, volumes) + &kept), Some(FindingCode::NoSpace.name()));
-                    let moved: Vec<_> = volumes
-                        .iter()
-                        .flat_map(|volume| volume.selection.marked())
-                        .filter(|remedy| remedy.is_move())
-                        .collect();
+                    let action = cleanup_action(&plan, volumes) + &kept;
+                    let mut proposal = step.propose(&action, Some(FindingCode::NoSpace.name()));
+                    let moved: Vec<_> = volumes.iter().flat_map(VolumeCleanup::moves).collect();
                     if let StepKind::Plan(command) = &mut proposal.shown.kind
                         && !moved.is_empty()
                     {
@@ -207,7 +200,7 @@ impl Advisor<'_> {
                 }
                 // The plan is refused because of the time that the operator gave, so a larger volume would not help.
                 Err(GateRefusal { error, .. }) if error.code == ErrorCode::Precondition && self.context.now_given => {
-                    return Err(NoPlan::blocked(Proposal::outside(&error).shown));
+                    return Err(NoPlan::blocked(step_of_error(&error)));
                 }
                 Err(_) if (first.choices.topic.is_some() || blocked.is_some()) && first.selection.plan.missing > 0 => {}
                 Err(GateRefusal { error, .. }) => obstacle = CleanupObstacle::Refused(with_period(&error.to_string())),
@@ -236,42 +229,34 @@ impl Advisor<'_> {
     }
 
     /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
-    pub(super) fn ask_about_files(&self, dir: &Path, needed: u64, files: &Remedy, mut choices: Choices) -> NextStep {
-        let files = Box::new(files.clone());
+    pub(super) fn ask_about_files(&self, question: &FilesQuestion) -> NextStep {
+        let FilesQuestion { dir, needed, files, mut choices } = question.clone();
+        let files = Box::new(files);
         let now = self.context.now;
         if files.is_unrecognized() {
-            let list = self.cleanup_request(dir, needed, choices).command_line(&self.context);
+            let list = self.cleanup_request(&dir, needed, choices).command_line(&self.context);
             return StepKind::AskOwner { files, now, list }.into();
         }
         // The command asks for no more than the files free, so it deletes no records to reach `needed`.
         let bytes = files.gain().min(needed);
         choices.rows = files.name().into_iter().collect();
-        let cleanup = self.cleanup_request(dir, bytes, choices).command_line(&self.context);
+        let cleanup = self.cleanup_request(&dir, bytes, choices).command_line(&self.context);
         StepKind::DeleteOtherFiles { files, bytes, now, cleanup }.into()
     }
 
     /// Returns the request that deletes the broker's own dumps or logs, if it passes the gate.
-    pub(super) fn try_files(
-        &mut self,
-        dir: &Path,
-        needed: u64,
-        files: &Remedy,
-        mut choices: Choices,
-    ) -> Option<RequestStep> {
+    pub(super) fn try_files(&mut self, question: &FilesQuestion) -> Option<RequestStep> {
+        let FilesQuestion { dir, needed, files, mut choices } = question.clone();
         if files.is_unrecognized() {
             return None;
         }
         choices.rows = files.name().into_iter().collect();
         // The step is shown as the deletion of these files, and of nothing else.
         choices.also.clear();
-        let step = self.step(self.cleanup_request(dir, files.gain().min(needed), choices));
+        let step = self.step(self.cleanup_request(&dir, files.gain().min(needed), choices));
         let step = step.with_spare_state_dir().map_or(step, |(spare, _)| spare);
         let lean = step.without_backup();
         std::iter::once(step).chain(lean).find(|step| matches!(self.trial(step), Ok(Some(_))))
-    }
-
-    pub(super) fn await_leaders(&self, dir: &Path, needed: u64, partition: &TopicPartition) -> NextStep {
-        StepKind::AwaitLeaders { partition: partition.clone(), cleanup: self.any_cleanup(dir, needed) }.into()
     }
 
     /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
@@ -292,8 +277,7 @@ impl Advisor<'_> {
                 choices.rows.extend(remedy.name());
             }
         }
-        let count = plural(choices.rows.len() as u64, "partition", "partitions");
-        let action = format!("free inodes in {} by moving {count}", dir.display());
+        let action = format!("free inodes in {} by moving {}", dir.display(), partition_count(choices.rows.len()));
         choices.rows.first()?;
         let step = self.step(self.cleanup_request(dir, 1, choices));
         self.trial(&step).ok()??;
@@ -315,7 +299,7 @@ impl Advisor<'_> {
     }
 
     /// Returns the cleanup that may take the records of any topic.
-    fn any_cleanup(&self, dir: &Path, bytes: u64) -> CommandLine {
+    pub(super) fn any_cleanup(&self, dir: &Path, bytes: u64) -> CommandLine {
         self.cleanup_request(dir, bytes, Choices::default()).command_line(&self.context)
     }
 
@@ -362,14 +346,13 @@ impl Advisor<'_> {
             return Ok(NextStep::from(StepKind::ExplainRefusal { remedy: Box::new(remedy.clone()), command }).into());
         };
         self.note_admin(&plan, &request, remedy.is_lasting());
-        let context = &self.context;
-        Ok(match remedy.action {
-            RemedyAction::Fit(_) => lasting_step(context, &action, request, "make_it_fit"),
-            RemedyAction::KeepCompacted { .. } => lasting_step(context, &action, request, "keep_compacted"),
-            _ if remedy.is_lasting() => lasting_step(context, &action, request, "limit_topic"),
-            _ => change_step(context, &action, request, "no_space"),
-        }
-        .into())
+        let code = match remedy.action {
+            RemedyAction::Fit(_) => "make_it_fit",
+            RemedyAction::KeepCompacted { .. } => "keep_compacted",
+            _ if remedy.is_lasting() => "limit_topic",
+            _ => return Ok(change_step(&self.context, &action, request, "no_space").into()),
+        };
+        Ok(lasting_step(&self.context, &action, request, code).into())
     }
 
     /// Only the operator knows whether an unrecognized file or a backup is still needed, so that step has no command.
@@ -379,19 +362,13 @@ impl Advisor<'_> {
         if files.is_unrecognized() {
             let options = repeated_options(&self.context);
             let list = CommandLine::cleanup().free(size(amount)).on(&dir).with(&options);
-            return Ok(NextStep::from(StepKind::AskOwner {
-                files: Box::new(files.clone()),
-                now: self.context.now,
-                list,
-            })
-            .into());
+            let files = Box::new(files.clone());
+            return Ok(NextStep::from(StepKind::AskOwner { files, now: self.context.now, list }).into());
         }
         let step = self.step(files_request(&dir, files));
         let proposal = match self.try_step(step, &action, None) {
             Ok(proposal) => proposal,
-            Err(NoPlan::LacksSpace(_, refusal) | NoPlan::Blocked(refusal)) => {
-                return Ok((*refusal).into());
-            }
+            Err(NoPlan::LacksSpace(_, refusal) | NoPlan::Blocked(refusal)) => return Ok((*refusal).into()),
             Err(failure) => return Err(failure),
         };
         if files.may_be_needed()
@@ -505,18 +482,16 @@ fn cleanup_action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
     let of = topics.map_or_default(|topics| format!(" of {}", Vec::from_iter(topics).join(" and ")));
     let mut costs = selections().flat_map(|selection| selection.plan.costs());
     let has_expired = costs.any(|cost| cost == DeletionCost::PastRetention);
-    let moves = selections().flat_map(Selection::marked).filter(|remedy| remedy.is_move()).count() as u64;
-    let emptied: u64 = volumes.iter().map(|volume| volume.emptied as u64).sum();
+    let moves = volumes.iter().flat_map(VolumeCleanup::moves).count();
+    let emptied: usize = volumes.iter().map(|volume| volume.emptied).sum();
     let how = match moves {
         _ if emptied > 0 => {
-            format!("by deleting records{of}, which empties {}", plural(emptied, "partition", "partitions"))
+            format!("by deleting records{of}, which empties {}", partition_count(emptied))
         }
         _ if selections().any(Selection::deletes_records) => {
             let is_shared = of.is_empty() && volumes.iter().any(|volume| volume.budget.ordinary.is_some());
-            format!(
-                "by deleting the oldest records{}",
-                if is_shared { ", the same percentage of each large topic" } else { &of }
-            )
+            let of = if is_shared { ", the same percentage of each large topic" } else { &of };
+            format!("by deleting the oldest records{of}")
         }
         0 if selections().any(|selection| selection.also().contains(&Also::Replicas)) => {
             "by dropping replicas that Kafka fetches again".to_owned()
@@ -524,7 +499,7 @@ fn cleanup_action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
         0 if plan.has_compaction() => format!("by compacting {}", compacted_count_text(plan)),
         0 if has_expired => "and lose only expired records".to_owned(),
         0 => "without losing a record".to_owned(),
-        moves => format!("by moving {}", plural(moves, "partition", "partitions")),
+        moves => format!("by moving {}", partition_count(moves)),
     };
     let place = match volumes {
         [only] => format!("in {}", only.dir.display()),

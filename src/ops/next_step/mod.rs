@@ -16,11 +16,12 @@ mod repairs;
 pub(crate) mod unattended;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use self::free_space::ReadCleanups;
 use self::outline::{Outliner, TrialPreview, Tried};
+use self::recovery::follows_decisions;
 use self::repairs::Situation;
 use super::offline::gate::{self, GateRefusal};
 use super::offline::prepare::{Observer, OfflinePlanner, PlanPurpose};
@@ -83,20 +84,23 @@ impl Proposal {
     pub(crate) const NOTHING: Self =
         Self { shown: NextStep::NOTHING, step: None, planned: Planned::Nothing, outline: None };
 
-    /// Returns the step that an error names, which is outside krescue.
     pub(crate) fn outside(error: &OpError) -> Self {
-        let cause = error.to_string();
-        let hints = error.hints.clone();
-        let step = if error.code == ErrorCode::VersionUnknown {
-            StepKind::NameVersion { cause, hints }
-        } else {
-            StepKind::RemoveRefusal { cause, hints }
-        };
-        NextStep::from(step).with_code(error.code.name()).into()
+        step_of_error(error).into()
     }
 }
 
-/// What a caller that wants the whole route tells the advisor.
+/// Returns the step that an error names, which is outside krescue.
+fn step_of_error(error: &OpError) -> NextStep {
+    let cause = error.to_string();
+    let hints = error.hints.clone();
+    let step = match error.code {
+        ErrorCode::VersionUnknown => StepKind::NameVersion { cause, hints },
+        _ => StepKind::RemoveRefusal { cause, hints },
+    };
+    NextStep::from(step).with_code(error.code.name())
+}
+
+/// What a caller that wants the whole route passes to the advisor.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct OutlineRequest {
     pub(crate) spared: BTreeSet<String>,
@@ -113,12 +117,14 @@ pub(crate) struct RequestStep {
 }
 
 impl RequestStep {
+    fn has_backup_turned_off(&self) -> bool {
+        let quarantine = self.context.settings.quarantine.as_ref();
+        quarantine.is_some_and(|quarantine| quarantine.value == QuarantineSetting::None)
+    }
+
     /// Returns the same step without a backup, unless it has none.
     fn without_backup(&self) -> Option<Self> {
-        let current = self.context.settings.quarantine.as_ref();
-        if !self.request.takes_quarantine()
-            || current.is_some_and(|quarantine| quarantine.value == QuarantineSetting::None)
-        {
+        if !self.request.takes_quarantine() || self.has_backup_turned_off() {
             return None;
         }
         let mut step = self.clone();
@@ -135,9 +141,7 @@ impl RequestStep {
     }
 
     fn propose(self, action: &str, code: Option<String>) -> Proposal {
-        let quarantine = self.context.settings.quarantine.as_ref();
-        let has_no_backup = self.request.takes_quarantine()
-            && quarantine.is_some_and(|quarantine| quarantine.value == QuarantineSetting::None);
+        let has_no_backup = self.request.takes_quarantine() && self.has_backup_turned_off();
         let action = format!("{action}{}", if has_no_backup { ", without a backup" } else { "" });
         let shown = NextStep { code, ..NextStep::plan(action, self.request.arguments(&self.context)) };
         Proposal { step: Some(self), ..shown.into() }
@@ -168,6 +172,7 @@ type PreparedStep = Result<Proposal, NoPlan>;
 type Chooser<'a> = dyn Fn(SpaceOptions<'_>, bool) -> Route + 'a;
 
 /// The facts that were read for one route.
+#[derive(Default)]
 struct RouteKnowledge {
     broker: BrokerControl,
     budgets: Vec<VolumeBudget>,
@@ -181,16 +186,7 @@ struct RouteKnowledge {
 
 impl RouteKnowledge {
     fn new(host: &Host, budgets: Vec<VolumeBudget>, choices: RouteChoices) -> Self {
-        Self {
-            broker: broker_of(host),
-            budgets,
-            choices,
-            has_repair_needs: false,
-            cleanups: None,
-            lists: None,
-            cluster: None,
-            attempts: RouteAttempts::new(),
-        }
+        Self { broker: broker_of(host), budgets, choices, ..Self::default() }
     }
 
     fn choose(&self, choose: &Chooser<'_>) -> Route {
@@ -208,6 +204,10 @@ impl RouteKnowledge {
             attempts: &self.attempts,
             choices: &self.choices,
         })
+    }
+
+    fn block_listing(&mut self, first: NextStep) {
+        self.attempts.insert(RouteAttempt::Listing, AttemptOutcome::Blocked(first));
     }
 
     fn budget_at(&mut self, path: &Path) -> Option<&mut VolumeBudget> {
@@ -283,10 +283,8 @@ impl<'a> Advisor<'a> {
     fn trial(&mut self, step: &RequestStep) -> Result<Option<RecoveryPlan>, GateRefusal> {
         release_free_memory();
         self.preview = None;
-        let earlier = self
-            .scan
-            .clone()
-            .map(|plan| EarlierScan { plan, is_for_gate: matches!(step.request, Request::Recover(_)) });
+        let is_for_gate = matches!(step.request, Request::Recover(_));
+        let earlier = self.scan.clone().map(|plan| EarlierScan { plan, is_for_gate });
         let mut planner = OfflinePlanner {
             context: &step.context,
             host: self.host,
@@ -311,10 +309,7 @@ impl<'a> Advisor<'a> {
     }
 
     fn propose_step(&mut self, step: RequestStep, action: &str, code: Option<String>) -> Option<Proposal> {
-        match self.try_step(step, action, code) {
-            Ok(proposal) => Some(proposal),
-            Err(failure) => self.after_failure(failure),
-        }
+        self.try_step(step, action, code).map_or_else(|failure| self.after_failure(failure), Some)
     }
 
     /// Returns `step` if it passes the gate, or a variant of it that does.
@@ -322,7 +317,7 @@ impl<'a> Advisor<'a> {
         match self.trial(&step) {
             Ok(Some(_)) => Ok(step.propose(action, code)),
             Ok(None) => Err(NoPlan::Unavailable),
-            Err(refusal) => self.around(&step, action, &refusal),
+            Err(refusal) => self.retry_refused(&step, action, &refusal),
         }
     }
 
@@ -437,11 +432,10 @@ impl<'a> Advisor<'a> {
             RouteStep::NameTopic { dir, needed, topic } => {
                 self.for_cleanups(known.cleanups.as_ref(), |advisor| advisor.prepare_named_topic(dir, *needed, topic))
             }
-            RouteStep::AskAboutFiles { dir, needed, files, choices } => {
-                Ok(self.ask_about_files(dir, *needed, files, choices.clone()).into())
-            }
+            RouteStep::AskAboutFiles(question) => Ok(self.ask_about_files(question).into()),
             RouteStep::AwaitLeaders { dir, needed, partition } => {
-                Ok(self.await_leaders(dir, *needed, partition).into())
+                let cleanup = self.any_cleanup(dir, *needed);
+                Ok(NextStep::from(StepKind::AwaitLeaders { partition: partition.clone(), cleanup }).into())
             }
         }
     }
@@ -464,19 +458,12 @@ impl<'a> Advisor<'a> {
             }
             Unread::Cleanups(goals) => match self.read_cleanups(goals, &known.budgets) {
                 Ok(cleanups) => known.cleanups = Some(cleanups),
-                Err(step) => drop(known.attempts.insert(RouteAttempt::Listing, AttemptOutcome::Blocked(*step))),
+                Err(step) => known.block_listing(*step),
             },
-            Unread::Lists(dirs) => {
-                let list = |dir: &PathBuf| remedies(&self.context, self.host, dir);
-                match dirs.iter().map(list).collect() {
-                    Ok(lists) => known.lists = Some(lists),
-                    Err(error) => {
-                        known
-                            .attempts
-                            .insert(RouteAttempt::Listing, AttemptOutcome::Blocked(Proposal::outside(&error).shown));
-                    }
-                }
-            }
+            Unread::Lists(dirs) => match dirs.iter().map(|dir| remedies(&self.context, self.host, dir)).collect() {
+                Ok(lists) => known.lists = Some(lists),
+                Err(error) => known.block_listing(step_of_error(&error)),
+            },
             Unread::Cluster => known.cluster = Some(self.ask_cluster(&known.budgets)),
             Unread::Commits => {
                 let logs = known.lists.iter().flatten().flat_map(|list| &list.deletable);
@@ -494,15 +481,11 @@ impl<'a> Advisor<'a> {
 
     /// Returns the step that leads on from the refusal of `request`.
     pub(crate) fn after_refusal(&mut self, request: &Request, refusal: &GateRefusal) -> Proposal {
+        // Nothing that krescue can do overrides the operator or the host's policy.
+        if matches!(refusal.error.code, ErrorCode::NotConfirmed | ErrorCode::NoTerminal | ErrorCode::ReadOnly) {
+            return Proposal::outside(&refusal.error);
+        }
         let found = match request {
-            // Nothing that krescue can do overrides the operator or the host's policy.
-            _ if matches!(
-                refusal.error.code,
-                ErrorCode::NotConfirmed | ErrorCode::NoTerminal | ErrorCode::ReadOnly
-            ) =>
-            {
-                None
-            }
             Request::Salvage(partition, _) if refusal.shortage.is_none() => {
                 let recovery = RecoverRequest { partitions: vec![partition.clone()], ..RecoverRequest::default() };
                 // A recovery without a decision leaves the damage where it is.
@@ -531,7 +514,7 @@ impl<'a> Advisor<'a> {
     /// Returns another way to apply the refused `request`, or the step that makes room for it.
     fn same_plan(&mut self, request: &Request, refusal: &GateRefusal) -> Option<Proposal> {
         let step = self.step(request.clone());
-        let failure = match self.around(&step, "apply the same plan", refusal) {
+        let failure = match self.retry_refused(&step, "apply the same plan", refusal) {
             Ok(proposal) => return Some(proposal),
             Err(failure) => failure,
         };
@@ -597,15 +580,12 @@ impl<'a> Advisor<'a> {
         let is_better = !best.choices.also.is_subset(&chosen.also())
             || !best.files.is_empty() && !has_chosen_files
             || takes_from_bystander;
-        if !is_better {
-            return None;
-        }
-        self.make_room(dir, target, Size::Exact)
+        if is_better { self.make_room(dir, target, Size::Exact) } else { None }
     }
 
     /// Retries a refused `step` with another state dir, while the broker runs, or without a backup. Returns the first
     /// variant that passes the gate, or why none does.
-    fn around(&mut self, step: &RequestStep, action: &str, refusal: &GateRefusal) -> PreparedStep {
+    fn retry_refused(&mut self, step: &RequestStep, action: &str, refusal: &GateRefusal) -> PreparedStep {
         let code = Some(refusal.error.code.name().to_owned());
         if refusal.error.code == ErrorCode::StateDirUnusable
             && let Some((step, kept)) = step.with_spare_state_dir()
@@ -615,7 +595,7 @@ impl<'a> Advisor<'a> {
                 tried => return tried,
             }
         }
-        let outside = Proposal::outside(&refusal.error).shown;
+        let outside = step_of_error(&refusal.error);
         let mut ways = Vec::new();
         if let Request::Cleanup(request) = &step.request {
             let choices = &request.choices;
@@ -625,10 +605,8 @@ impl<'a> Advisor<'a> {
             if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {
                 return Err(NoPlan::blocked(outside));
             }
-            let beside = RequestStep {
-                request: Request::Cleanup(CleanupRequest { beside_broker: offline, ..request.clone() }),
-                ..step.clone()
-            };
+            let request = Request::Cleanup(CleanupRequest { beside_broker: offline, ..request.clone() });
+            let beside = RequestStep { context: step.context.clone(), request };
             ways.extend(offline.then(|| beside.clone()));
             ways.extend(beside.without_backup());
         } else if refusal.shortage.is_some() {
@@ -638,9 +616,7 @@ impl<'a> Advisor<'a> {
         let mut shortage = refusal.shortage.clone();
         for way in ways {
             match self.trial(&way) {
-                Ok(Some(plan)) if Self::follows_decisions(&way, &plan) => {
-                    return Ok(way.propose(action, code));
-                }
+                Ok(Some(plan)) if follows_decisions(&way, &plan) => return Ok(way.propose(action, code)),
                 Err(GateRefusal { shortage: Some(less), .. }) => shortage = Some(less),
                 _ => {}
             }
@@ -667,7 +643,7 @@ pub(crate) fn broker_of(host: &Host) -> BrokerControl {
             && host.login_offer() == LoginOffer::Connection
             && !host.has_cluster_answer(),
         must_stop: host.assumes_stop,
-        doubt: doubt.map(|error| Proposal::outside(&error).shown),
+        doubt: doubt.map(|error| step_of_error(&error)),
         start: service::command_line(host, ServiceAction::Start),
         stop: service::stop_line(host),
         hold: service::hold_line(host),

@@ -27,10 +27,7 @@ pub(super) fn brief_at_end(moves: &[&Remedy], budgets: &[VolumeBudget], ends: &[
 }
 
 fn brief_with(moves: &[&Remedy], percent: Option<u64>) -> String {
-    match percent {
-        Some(percent) => format!("{}, fills to {percent}%", time(moves)),
-        None => time(moves),
-    }
+    time(moves) + &percent.map_or_default(|percent| format!(", fills to {percent}%"))
 }
 
 /// Returns the duration and the destination's usage as text to append to a step's description.

@@ -5,7 +5,6 @@
 //! without a plan.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use super::repairs::Situation;
 use super::{
@@ -15,13 +14,14 @@ use crate::format::quantity::short_list;
 use crate::ops::Context;
 use crate::ops::offline::backups::backup_evidence;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
+use crate::plan::cleanup::{Remedy, RemedyAction};
 use crate::plan::loss::LossClaim;
 use crate::plan::preflight::ASSUMED_RATES;
 use crate::plan::{AdminPlan, AdminRequest, Class, PendingLimit, RecoveryPlan};
 use crate::present::cleanup::list;
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::review::brief_backup as backup_line;
+use crate::present::partition_text::partition_count;
 use crate::present::plan_line::PlanLine;
 use crate::present::review::{PlanReview, ReviewContext};
 use crate::present::route::{first_check_text, kept_effect, limit_settings, limits_title, manual_title};
@@ -29,7 +29,9 @@ use crate::present::text::{bytes, capitalized, plural, rate, sentence};
 use crate::present::volumes::rough_duration;
 use crate::route::next_step::{NextStep, StepKind};
 use crate::route::outline::{Outline, OutlineStep, OutlineTask, QuotaRange, StepCost, topic_of};
-use crate::route::{self, ClusterChange, RouteRepair, RouteStep, VolumeCleanup, compaction_seconds, copy_seconds};
+use crate::route::{
+    self, ClusterChange, FilesQuestion, RouteRepair, RouteStep, VolumeCleanup, compaction_seconds, copy_seconds,
+};
 
 /// The assumed seconds of a startup that recovers nothing.
 const START_SECONDS: u64 = 30;
@@ -127,9 +129,7 @@ impl Outliner<'_, '_> {
             }
             match self.later_steps(head.as_ref(), later, &route.steps) {
                 Ok(steps) => {
-                    let pending =
-                        (!route.later.is_empty()).then(|| self.unplanned(&RouteStep::SendLimits(route.later)));
-                    outline.steps = steps.into_iter().chain(pending.flatten()).collect();
+                    outline.steps = steps.into_iter().chain(self.pending_limits(route.later)).collect();
                     (outline.is_open, planned) = (route.is_open, route.steps);
                     break;
                 }
@@ -142,9 +142,12 @@ impl Outliner<'_, '_> {
 
     /// Returns the outline of a broker that needs no step.
     pub(super) fn without_steps(self) -> Outline {
-        let pending = &self.known.choices.pending;
-        let steps = if pending.is_empty() { None } else { self.unplanned(&RouteStep::SendLimits(pending.clone())) };
-        self.finish(Outline { steps: steps.into_iter().collect(), ..Outline::default() }, &[])
+        let steps = Vec::from_iter(self.pending_limits(self.known.choices.pending.clone()));
+        self.finish(Outline { steps, ..Outline::default() }, &[])
+    }
+
+    fn pending_limits(&self, limits: Vec<PendingLimit>) -> Option<OutlineStep> {
+        if limits.is_empty() { None } else { self.unplanned(&RouteStep::SendLimits(limits)) }
     }
 
     /// Completes `outline` with the step that lifts a quota, the startup's duration, and any objection of the policy.
@@ -172,8 +175,8 @@ impl Outliner<'_, '_> {
 
     fn first_step(&mut self, step: &RouteStep, proposal: &mut Proposal) -> Option<OutlineStep> {
         let preview = self.advisor.preview.take();
-        if let RouteStep::AskAboutFiles { dir, needed, files, choices } = step {
-            let (shown, request) = self.files(dir, *needed, files, choices);
+        if let RouteStep::AskAboutFiles(question) = step {
+            let (shown, request) = self.files(question);
             proposal.step = request;
             return Some(shown);
         }
@@ -222,9 +225,7 @@ impl Outliner<'_, '_> {
     fn later(&mut self, step: &RouteStep) -> Result<Option<OutlineStep>, NoPlan> {
         self.advisor.preview = None;
         let tried = match step {
-            RouteStep::AskAboutFiles { dir, needed, files, choices } => {
-                return Ok(Some(self.files(dir, *needed, files, choices).0));
-            }
+            RouteStep::AskAboutFiles(question) => return Ok(Some(self.files(question).0)),
             RouteStep::SendLimits(_) => return Ok(self.unplanned(step)),
             // Its plan would scan the broker, and the report has all that it accepts.
             RouteStep::Repair(RouteRepair::AcceptLoss) => {
@@ -279,17 +280,13 @@ impl Outliner<'_, '_> {
     fn cleanup(&self, volumes: &[VolumeCleanup], sum: PlanSummary, mut shown: OutlineStep) -> OutlineStep {
         let lost = shown.cost.lost().map(topic_of);
         let topics = short_list(lost.collect::<BTreeSet<_>>(), MAX_TOPICS);
-        let newest = volumes.iter().flat_map(|volume| &volume.deleted).filter_map(|deleted| deleted.newest).max();
+        let newest = volumes.iter().filter_map(|volume| volume.deleted.newest).max();
         let age = newest.and_then(|at| u64::try_from((self.advisor.context.now.0 - at.0) / 1000).ok());
-        let moves: Vec<&Remedy> =
-            volumes.iter().flat_map(|volume| volume.selection.marked()).filter(|remedy| remedy.is_move()).collect();
+        let moves: Vec<&Remedy> = volumes.iter().flat_map(VolumeCleanup::moves).collect();
         shown.seconds += copy_seconds(sum.moved_bytes + sum.quarantine_bytes);
         shown.effect = format!("frees {}", bytes(sum.freed_bytes));
-        let compacted: Vec<&Remedy> = volumes
-            .iter()
-            .flat_map(|volume| volume.selection.marked())
-            .filter(|remedy| remedy.is_compaction())
-            .collect();
+        let remedies = volumes.iter().flat_map(|volume| volume.selection.marked());
+        let compacted: Vec<&Remedy> = remedies.filter(|remedy| remedy.is_compaction()).collect();
         shown.seconds += compacted.iter().copied().map(compaction_seconds).sum::<u64>();
         shown.title = if topics.is_empty() && moves.is_empty() && !compacted.is_empty() {
             let topics: BTreeSet<&str> = compacted.iter().filter_map(|remedy| remedy.topic()).collect();
@@ -307,30 +304,21 @@ impl Outliner<'_, '_> {
             format!("Delete the oldest records of {topics}")
         };
         if !moves.is_empty() && !topics.is_empty() {
-            shown.title =
-                format!("{}, and move {}", shown.title, plural(moves.len() as u64, "partition", "partitions"));
+            shown.title = format!("{}, and move {}", shown.title, partition_count(moves.len()));
         }
         shown
     }
 
     /// Returns the step about files that are not Kafka's, and its request if krescue knows what they are.
-    fn files(
-        &mut self,
-        dir: &Path,
-        needed: u64,
-        files: &Remedy,
-        choices: &Choices,
-    ) -> (OutlineStep, Option<RequestStep>) {
-        let question = self.advisor.ask_about_files(dir, needed, files, choices.clone());
-        let request = self.advisor.try_files(dir, needed, files, choices.clone());
-        let tried = Tried {
-            action: list::remedy_title(files),
-            code: question.code.clone(),
-            preview: self.advisor.preview.take(),
-        };
+    fn files(&mut self, question: &FilesQuestion) -> (OutlineStep, Option<RequestStep>) {
+        let files = &question.files;
+        let step = self.advisor.ask_about_files(question);
+        let request = self.advisor.try_files(question);
+        let preview = self.advisor.preview.take();
+        let tried = Tried { action: list::remedy_title(files), code: step.code.clone(), preview };
         let shown = match request {
             Some(_) => tried.step(OutlineTask::DeleteFiles),
-            None => outside(&question),
+            None => outside(&step),
         };
         (OutlineStep { effect: format!("frees {}", bytes(files.freed)), ..shown }, request)
     }
@@ -345,7 +333,7 @@ impl Outliner<'_, '_> {
                 (OutlineTask::Quota, action, format!("never below {}", rate(*lowest)))
             }
             RouteStep::LiftQuota => (OutlineTask::LiftQuota, "lift the quota".to_owned(), String::new()),
-            RouteStep::Relieve(ClusterChange { remedy, .. }) => self.remedy_words(remedy),
+            RouteStep::Relieve(ClusterChange { remedy, .. }) => self.describe_remedy(remedy),
             _ => return None,
         };
         let mut shown = OutlineStep { effect, ..Tried { action, code: None, preview: None }.step(task) };
@@ -360,11 +348,9 @@ impl Outliner<'_, '_> {
             && let RemedyAction::Files { dir, names, .. } = &remedy.action
         {
             shown.code = Some(NextStep::OTHER_FILES.to_owned());
-            shown.cost.files = if task == OutlineTask::DeleteFiles {
-                names.iter().map(|name| dir.join(name)).collect()
-            } else {
-                BTreeSet::new()
-            };
+            if task == OutlineTask::DeleteFiles {
+                shown.cost.files = names.iter().map(|name| dir.join(name)).collect();
+            }
         }
         let delay = self.known.budgets.iter().map(VolumeBudget::retention_delay_s).max();
         shown.seconds = match step {
@@ -392,23 +378,19 @@ impl Outliner<'_, '_> {
         }
     }
 
-    fn remedy_words(&self, remedy: &Remedy) -> (OutlineTask, String, String) {
+    fn describe_remedy(&self, remedy: &Remedy) -> (OutlineTask, String, String) {
         let frees = format!("frees {}", list::remedy_frees(remedy));
+        let title = list::remedy_title(remedy);
         match &remedy.action {
-            RemedyAction::Retention(limit) => (
-                OutlineTask::Limit,
-                format!("limit {} to {} per partition", limit.topic, bytes(limit.bytes)),
-                String::new(),
-            ),
-            RemedyAction::Fit(_) => (OutlineTask::Limit, list::remedy_title(remedy), String::new()),
-            _ if remedy.is_move() => {
-                (OutlineTask::Move, list::remedy_title(remedy), move_text::brief(&[remedy], &self.known.budgets))
+            RemedyAction::Retention(limit) => {
+                let title = format!("limit {} to {} per partition", limit.topic, bytes(limit.bytes));
+                (OutlineTask::Limit, title, String::new())
             }
-            _ if remedy.may_be_needed() => {
-                (OutlineTask::Outside, format!("if it is no longer needed, {}", list::remedy_title(remedy)), frees)
-            }
-            _ if remedy.is_outside_kafka() => (OutlineTask::DeleteFiles, list::remedy_title(remedy), frees),
-            _ => (OutlineTask::Limit, list::remedy_title(remedy), frees),
+            RemedyAction::Fit(_) => (OutlineTask::Limit, title, String::new()),
+            _ if remedy.is_move() => (OutlineTask::Move, title, move_text::brief(&[remedy], &self.known.budgets)),
+            _ if remedy.may_be_needed() => (OutlineTask::Outside, format!("if it is no longer needed, {title}"), frees),
+            _ if remedy.is_outside_kafka() => (OutlineTask::DeleteFiles, title, frees),
+            _ => (OutlineTask::Limit, title, frees),
         }
     }
 
@@ -430,11 +412,8 @@ impl Outliner<'_, '_> {
                 shown.cost = StepCost { class: Class::B, claim: LossClaim::Risk(Class::B), ..StepCost::default() };
                 shown.seconds = STEP_SECONDS;
             }
-            _ => {
-                if let StepKind::AwaitFreeing { within_ms, .. } = step.kind {
-                    shown.seconds = within_ms / 1000;
-                }
-            }
+            _ if let StepKind::AwaitFreeing { within_ms, .. } = step.kind => shown.seconds = within_ms / 1000,
+            _ => {}
         }
         Some(shown)
     }
@@ -469,6 +448,6 @@ fn time_text(seconds: u64) -> String {
 fn move_title(moves: &[&Remedy]) -> String {
     match moves {
         [only] => capitalized(&list::remedy_title(only)),
-        _ => format!("Move {}", plural(moves.len() as u64, "partition", "partitions")),
+        _ => format!("Move {}", partition_count(moves.len())),
     }
 }

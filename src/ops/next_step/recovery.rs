@@ -13,7 +13,7 @@ use std::sync::Arc;
 use super::repairs::RepairCandidate;
 use super::{Advisor, Proposal, RequestStep};
 use crate::engine::{DraftPlan, PlanHandle};
-use crate::format::file_name::{DirName, LOG_START_CHECKPOINT};
+use crate::format::file_name::LOG_START_CHECKPOINT;
 use crate::host::cluster::peers;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::OpError;
@@ -21,7 +21,7 @@ use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::{Observer, OfflinePlanner, PlanPurpose, repair_options};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::salvage::refusals;
-use crate::plan::loss::{Count, LossEntry, OtherCopies, RecordState};
+use crate::plan::loss::{LossEntry, OtherCopies, RecordState};
 use crate::plan::salvage::{SalvageChoices, TransactionOutcome, count};
 use crate::plan::{EvidenceSource, LossReason, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
 use crate::present::leaders::export_command;
@@ -67,14 +67,12 @@ impl Advisor<'_> {
         let base = &*base;
         let is_open = |log: &PartitionPlan| base.leaves_open(log);
         let mut step = self.step(Request::Fix);
-        let sources = (&step.context, self.host);
-        let mut repairs = repair_options(sources, (&scan, base), is_open, &mut self.observer)?;
+        let mut repairs = repair_options((&step.context, self.host), (&scan, base), is_open, &mut self.observer)?;
         if repairs.iter().any(|partition| lost_by(partition).next().is_some())
             && let Some(donors) = self.donors()
         {
             step.context.bootstrap = Some(donors);
-            let sources = (&step.context, self.host);
-            repairs = repair_options(sources, (&scan, base), is_open, &mut self.observer)?;
+            repairs = repair_options((&step.context, self.host), (&scan, base), is_open, &mut self.observer)?;
         }
         self.repairs = repairs;
         Ok((scan, step))
@@ -92,7 +90,7 @@ impl Advisor<'_> {
         let options = repeated_options(&self.context);
         let better = repairs.iter().find_map(|partition| {
             let dir = scan.log_dirs.iter().find(|dir| dir.path == partition.log_dir)?;
-            let log = (dir.partitions.iter()).find(|log| log.dir_name == partition.dir_name)?;
+            let log = dir.partitions.iter().find(|log| log.dir_name == partition.dir_name)?;
             keeps_more(log, partition, &options)
         });
         if let Some(better) = better {
@@ -108,8 +106,7 @@ impl Advisor<'_> {
                 return Ok(Some(RepairCandidate::Untried { step: Box::new(step), action, code: None }));
             }
         }
-        let chosen = repairs.iter().filter_map(|partition| Some((partition, partition.best()?.decision)));
-        let chosen: Vec<_> = chosen.collect();
+        let chosen: Vec<_> = repairs.iter().filter_map(|options| Some((options, options.best()?.decision))).collect();
         if chosen.is_empty() && !has_steps(&scan) {
             return Ok(repairs.iter().find_map(for_refused_salvage).map(RepairCandidate::from));
         }
@@ -158,19 +155,6 @@ impl Advisor<'_> {
         Ok(Arc::clone(self.scan.insert(scan)))
     }
 
-    /// Checks that a plan follows every decision of its step. Some options need a backup.
-    pub(super) fn follows_decisions(step: &RequestStep, plan: &RecoveryPlan) -> bool {
-        let Request::Recover(recovery) = &step.request else {
-            return true;
-        };
-        let mut decided = plan.partitions().filter_map(|log| {
-            let mut decisions = recovery.decisions.iter();
-            let (_, choice) = decisions.find(|(partition, _)| Some(partition) == log.topic_partition.as_ref())?;
-            Some((log, *choice))
-        });
-        decided.all(|(log, choice)| decision(log) == Some(choice))
-    }
-
     /// Returns the other brokers as a value of `--bootstrap`, if they have answered although none was named.
     pub(super) fn donors(&self) -> Option<String> {
         let host = self.host;
@@ -197,21 +181,16 @@ impl Advisor<'_> {
         let mut ahead = BTreeSet::new();
         let mut names = BTreeSet::new();
         for entry in entries.filter(|entry| entry.other_copies == OtherCopies::Unknown) {
-            let name = DirName::parse(&entry.partition);
-            let Some(known) = name.partition().map(&holders) else {
-                continue;
-            };
-            let answer = known.evidence.filter(|evidence| evidence.source == EvidenceSource::Cluster);
-            let ends = answer.as_ref().map_or(&[][..], |answer| &answer.ends);
+            let Some(partition) = entry.topic_partition() else { continue };
+            let known = holders(&partition);
+            let answer = known.evidence.as_ref().filter(|evidence| evidence.source == EvidenceSource::Cluster);
+            let ends = answer.map_or(&[][..], |answer| &answer.ends);
             // Once another broker leads without this one, waiting for that changes nothing.
-            let has_leader =
-                answer.as_ref().is_some_and(|answer| ends.iter().any(|(id, _)| Some(*id) == answer.leader));
-            let is_out_of_sync =
-                answer.as_ref().is_some_and(|answer| answer.broker.is_some_and(|id| !answer.isr.contains(&id)));
+            let has_leader = answer.is_some_and(|answer| ends.iter().any(|(id, _)| Some(*id) == answer.leader));
+            let is_out_of_sync = answer.is_some_and(|answer| answer.broker.is_some_and(|id| !answer.isr.contains(&id)));
             let follows = has_leader && is_out_of_sync;
             // A gap can be refetched as soon as an in-sync replica leads without this broker.
-            let can_give_back =
-                |broker| is_at_end(entry) || answer.as_ref().is_some_and(|answer| answer.isr.contains(&broker));
+            let can_give_back = |broker| is_at_end(entry) || answer.is_some_and(|answer| answer.isr.contains(&broker));
             for broker in known.others.into_iter().flatten() {
                 let list = match ends.iter().find(|(id, _)| *id == broker) {
                     None => &mut silent,
@@ -282,20 +261,15 @@ impl Advisor<'_> {
             }
             // One decision can show that the producer's next transaction needs one too.
             let decided = choices.transactions.len();
-            let open = questions.transactions.into_iter();
-            let aborts = open.map(|first| (first, TransactionOutcome::Abort));
+            let aborts = questions.transactions.into_iter().map(|first| (first, TransactionOutcome::Abort));
             choices.transactions.extend(aborts);
             if choices.transactions.len() == decided {
                 return None;
             }
         };
-        let mut logs = plan.partitions();
-        let (end, salvage) = logs.find_map(|log| Some((log.log_end_offset?, log.verdict.salvage()?)))?;
+        let (end, salvage) = plan.partitions().find_map(|log| Some((log.log_end_offset?, log.verdict.salvage()?)))?;
         let keeps_more = best.is_none_or(|best| {
-            let counted = match best.lost() {
-                Count::Exact(records) | Count::AtLeast(records) | Count::AtMost(records) => records,
-                Count::Unknown => 0,
-            };
+            let counted = best.lost().number().unwrap_or(0);
             // Only the salvage knows where the log ended.
             let cut = scanned.log_end_offset.filter(|offset| best.decision == OnLoss::LikeKafka && *offset < end);
             let truncated = cut.map_or(0, |offset| end.0.abs_diff(offset.0));
@@ -340,6 +314,15 @@ impl Advisor<'_> {
     }
 }
 
+/// Checks that a plan follows every decision of its step. Some options need a backup.
+pub(super) fn follows_decisions(step: &RequestStep, plan: &RecoveryPlan) -> bool {
+    let Request::Recover(recovery) = &step.request else { return true };
+    plan.partitions().all(|log| {
+        let wanted = recovery.decisions.iter().find(|(partition, _)| Some(partition) == log.topic_partition.as_ref());
+        wanted.is_none_or(|(_, choice)| decision(log) == Some(*choice))
+    })
+}
+
 /// Checks whether an entry is the end of a log, which a follower fetches again. It never fills a gap.
 fn is_at_end(entry: &LossEntry) -> bool {
     entry.last_offset.is_none() || entry.state != RecordState::Missing
@@ -356,8 +339,7 @@ pub(super) fn needs_decided_salvage(log: &PartitionPlan, ours: Option<&Partition
     let Some(ours) = ours.filter(|repairs| repairs.best().is_some()) else {
         return is_unloadable(log);
     };
-    let mut options = ours.options.iter();
-    options.any(|option| option.decision == OnLoss::Salvage && option.outcome.is_err())
+    ours.options.iter().any(|option| option.decision == OnLoss::Salvage && option.outcome.is_err())
         && lost_by(ours).any(|entry| entry.state != RecordState::Replica)
 }
 
@@ -466,8 +448,7 @@ fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, options: &GlobalO
 
 /// Checks that no segment was deleted for a damaged swap yet. Kafka deletes the one with the same name first.
 fn has_originals(log: &PartitionPlan) -> bool {
-    let swaps = log.findings.iter();
-    let mut swaps = swaps.filter(|finding| finding.code == FindingCode::SwapIncomplete);
+    let mut swaps = log.findings.iter().filter(|finding| finding.code == FindingCode::SwapIncomplete);
     swaps.all(|swap| {
         let original = swap.file.as_deref().and_then(|name| name.strip_suffix(".swap"));
         log.stamps.iter().any(|stamp| Some(&*stamp.name) == original)
@@ -476,8 +457,7 @@ fn has_originals(log: &PartitionPlan) -> bool {
 
 /// Returns what the operator can do about damage that stays, because its salvage is refused.
 fn for_refused_salvage(repairs: &PartitionRepairs) -> Option<NextStep> {
-    let mut options = repairs.options.iter();
-    let salvage = options.find(|option| option.decision == OnLoss::Salvage)?;
+    let salvage = repairs.options.iter().find(|option| option.decision == OnLoss::Salvage)?;
     let refusal = salvage.outcome.as_ref().err()?.clone();
     let step = StepKind::AllowSalvage { partition: repairs.dir_name.clone(), refusal };
     Some(NextStep::from(step).about(FindingCode::DecisionRefused))

@@ -24,7 +24,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::leaders::startup::propose_election;
 use crate::ops::metadata::recommended_request;
 use crate::ops::volumes::usage::cordoned;
-use crate::plan::loss::{LossCause, RecordState};
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, RecordState};
 use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupFacts, evacuated};
 use crate::plan::salvage::SalvageChoices;
 use crate::plan::{OnLoss, TruncationTarget, WrongIndex};
@@ -228,13 +228,9 @@ impl Advisor<'_> {
 
     fn acceptance(&mut self, report: &HostReport) -> Option<RepairCandidate> {
         let code = report.blocking().next()?.finding.code;
-        let mut open = report.loss.clone();
-        open.entries.retain(|entry| {
-            entry.cause == LossCause::AlreadyLost
-                && entry.state == RecordState::Missing
-                && !entry.accepted
-                && entry.is_data_loss()
-        });
+        let is_gone = |entry: &&LossEntry| entry.cause == LossCause::AlreadyLost && entry.state == RecordState::Missing;
+        let entries = report.loss.unaccepted().filter(is_gone).cloned().collect();
+        let open = LossAccount { entries, ..LossAccount::default() };
         if let Some(wait) = self.wait_for_others(open.entries.iter(), CommandLine::accept_loss().build()) {
             return Some(wait.into());
         }
@@ -244,7 +240,7 @@ impl Advisor<'_> {
     }
 
     /// Returns the step that finishes an evacuation, or begins that of a read-only disk.
-    pub(super) fn evacuation(&mut self, found: Situation<'_>) -> Option<Proposal> {
+    fn evacuation(&mut self, found: Situation<'_>) -> Option<Proposal> {
         if let Some(problem) = found.report.evacuation() {
             let sources = evacuated(found.facts);
             let begun = sources.iter().find(|evacuation| Some(&evacuation.source.path) == problem.dir.as_ref());
@@ -254,13 +250,9 @@ impl Advisor<'_> {
             return Some(rest.unwrap_or_else(|| NextStep::fix(problem).into()));
         }
         let problem = found.report.read_only_volume()?;
-        let is_healthy = |dir: &Path| {
-            let mut problems = found.report.problems.iter().filter(|problem| problem.dir.as_deref() == Some(dir));
-            problems.all(|problem| {
-                use FindingCode::{FailedDisk, NotMounted, ReadOnlyVolume};
-                !matches!(problem.finding.code, FailedDisk | NotMounted | ReadOnlyVolume)
-            })
-        };
+        let faults = [FindingCode::FailedDisk, FindingCode::NotMounted, FindingCode::ReadOnlyVolume];
+        let failing = || found.report.problems.iter().filter(|problem| faults.contains(&problem.finding.code));
+        let is_healthy = |dir: &Path| failing().all(|problem| problem.dir.as_deref() != Some(dir));
         let dirs = self.host.log_dirs.iter().map(PathBuf::as_path);
         let closed = cordoned(self.host, self.host.topics().image.as_deref(), &self.host.log_dirs);
         let targets: Vec<_> =
@@ -363,13 +355,8 @@ impl Advisor<'_> {
 
     /// Returns the step that takes lost records from the `-delete` or `-future` dir of a move.
     fn restore_from_move(&mut self, found: Situation<'_>) -> Option<Proposal> {
-        let lost = found.report.loss.entries.iter().filter(|entry| {
-            entry.is_data_loss()
-                && !entry.accepted
-                && matches!(entry.state, RecordState::Missing | RecordState::Damaged)
-        });
-        let partitions: BTreeSet<_> =
-            lost.filter_map(|entry| DirName::parse(&entry.partition).partition().cloned()).collect();
+        let lost = found.report.loss.unaccepted().filter(|entry| entry.is_missing_or_damaged());
+        let partitions: BTreeSet<_> = lost.filter_map(LossEntry::topic_partition).collect();
         if partitions.is_empty() {
             return None;
         }

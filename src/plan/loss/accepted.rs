@@ -69,9 +69,8 @@ impl AcceptedLoss {
         let [kind, partition, offset, stamp] = fields[..] else {
             return None;
         };
-        let mut kinds = AcceptedKind::NAMES.into_iter();
         Some(Self {
-            kind: kinds.find(|(_, name)| *name == kind)?.0,
+            kind: AcceptedKind::NAMES.iter().find(|(_, name)| *name == kind)?.0,
             partition: partition.to_owned(),
             offset: Offset(offset.parse().ok()?),
             stamp: stamp.parse().ok()?,
@@ -100,11 +99,8 @@ impl AcceptedLosses {
     pub(crate) fn encode(&self) -> String {
         let mut text = format!("{VERSION}\n");
         for loss in &self.0 {
-            let mut kinds = AcceptedKind::NAMES.into_iter();
-            let name = kinds.find(|(kind, _)| *kind == loss.kind);
-            let name = name.map_or("", |(_, name)| name);
-            let partition = &loss.partition;
-            let _ = writeln!(text, "{name} {partition} {} {}", loss.offset, loss.stamp);
+            let name = AcceptedKind::NAMES.iter().find(|(kind, _)| *kind == loss.kind).map_or("", |(_, name)| name);
+            let _ = writeln!(text, "{name} {} {} {}", loss.partition, loss.offset, loss.stamp);
         }
         text
     }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::PartitionPlan;
 use super::cleanup::GroupCommits;
 use crate::format::file_name::DirName;
-use crate::terms::{Offset, Order, ProducerId};
+use crate::terms::{Offset, Order, ProducerId, TopicPartition};
 
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, edited_at};
 pub(crate) use self::claim::{LossClaim, LossEvidence};
@@ -161,10 +161,7 @@ impl Count {
 
     /// Returns a lower bound. One of 0 says nothing.
     fn at_least(records: u64) -> Self {
-        match records {
-            0 => Self::Unknown,
-            _ => Self::AtLeast(records),
-        }
+        if records == 0 { Self::Unknown } else { Self::AtLeast(records) }
     }
 
     /// Adds up the entries.
@@ -320,6 +317,20 @@ impl LossEntry {
         }
     }
 
+    /// Works like [`Self::new`] for records that a plan deletes from every replica.
+    pub(crate) fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: RecordState) -> Self {
+        let entry = Self::new(partition, range, LossCause::Plan, state);
+        Self { other_copies: OtherCopies::None, on_all_replicas: true, ..entry }
+    }
+
+    pub(crate) fn topic_partition(&self) -> Option<TopicPartition> {
+        DirName::parse(&self.partition).partition().cloned()
+    }
+
+    pub(crate) fn is_missing_or_damaged(&self) -> bool {
+        matches!(self.state, RecordState::Missing | RecordState::Damaged)
+    }
+
     /// Checks whether the cluster may lose records that Kafka was meant to keep.
     pub(crate) fn is_data_loss(&self) -> bool {
         self.state != RecordState::Expired
@@ -330,8 +341,7 @@ impl LossEntry {
     /// Names the groups of `commits` that notice this loss. `new_end` is the log end offset after the loss, if it is
     /// lower.
     fn name_groups(&mut self, commits: &GroupCommits, new_end: Option<Offset>) {
-        let partition = DirName::parse(&self.partition).partition().cloned();
-        let committed = partition.and_then(|partition| commits.committed.get(&partition));
+        let committed = self.topic_partition().and_then(|partition| commits.committed.get(&partition));
         let affected = committed.into_iter().flatten().filter_map(|(group, at)| {
             let effect = match (new_end, self.last_offset) {
                 (Some(end), _) if *at > end => GroupEffect::BeyondEnd,
@@ -370,6 +380,11 @@ impl LossAccount {
 
     pub(crate) fn of_cause(&self, cause: LossCause) -> impl Iterator<Item = &LossEntry> + Clone {
         self.entries.iter().filter(move |entry| entry.cause == cause)
+    }
+
+    /// Returns the data losses that the operator has not accepted.
+    pub(crate) fn unaccepted(&self) -> impl Iterator<Item = &LossEntry> {
+        self.entries.iter().filter(|entry| entry.is_data_loss() && !entry.accepted)
     }
 
     /// Returns the entries by which the plan itself loses data.
@@ -458,7 +473,7 @@ pub(crate) fn is_dense(log: &PartitionPlan) -> bool {
 }
 
 /// Returns the number of offsets in `first..end`.
-fn span(first: Offset, end: Offset) -> u64 {
+pub(crate) fn span(first: Offset, end: Offset) -> u64 {
     u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
 }
 
@@ -506,7 +521,6 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::terms::TopicPartition;
 
     fn entry(first: i64, end: Option<i64>, count: Count) -> LossEntry {
         let range = (Some(Offset(first)), end.map(Offset));

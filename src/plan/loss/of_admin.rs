@@ -1,9 +1,7 @@
 //! Derives the loss account (the list of records that will be lost) of a change to the running cluster, such as a lower
 //! retention, a deletion of records or the abort of a transaction.
 
-use super::{
-    AffectedGroup, Count, GroupEffect, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked,
-};
+use super::{AffectedGroup, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::plan::{AdminAction, AdminChange};
 use crate::terms::{Offset, TopicPartition};
 
@@ -23,17 +21,14 @@ impl LossAccount {
         let mut account = Self::default();
         match &plan.act {
             AdminAction::DeleteRecords { partition, before, log_start, .. } => {
-                let head = DeletedHead {
-                    partition: partition.clone(),
-                    range: Some((*log_start, *before)),
-                    bytes: plan.loss.bytes,
-                };
+                let range = Some((*log_start, *before));
+                let head = DeletedHead { partition: partition.clone(), range, bytes: plan.loss.bytes };
                 return Self::of_heads(plan, &[head]);
             }
             AdminAction::TopicConfigs { .. } if plan.loses_nothing() => {}
             AdminAction::TopicConfigs { topic, .. } => {
                 let records = plan.loss.records.filter(|records| *records > 0);
-                let entry = everywhere(&format!("{topic}-*"), (None, None), RecordState::Valid);
+                let entry = LossEntry::everywhere(&format!("{topic}-*"), (None, None), RecordState::Valid);
                 account.entries.push(LossEntry {
                     count: records.map_or(Count::Unknown, Count::AtMost),
                     bytes: plan.loss.bytes.unwrap_or(0),
@@ -41,11 +36,14 @@ impl LossAccount {
                 });
                 account.unchecked.extend(records.is_none().then_some(Unchecked::Config));
             }
-            AdminAction::AbortTransaction(abort) => account.entries.push(everywhere(
-                &abort.partition.to_string(),
-                (Some(abort.start_offset), None),
-                RecordState::Uncommitted,
-            )),
+            AdminAction::AbortTransaction(abort) => {
+                let range = (Some(abort.start_offset), None);
+                account.entries.push(LossEntry::everywhere(
+                    &abort.partition.to_string(),
+                    range,
+                    RecordState::Uncommitted,
+                ));
+            }
             AdminAction::MoveReplica { .. }
             | AdminAction::ProducerQuota { .. }
             | AdminAction::Cordon { .. }
@@ -61,22 +59,13 @@ impl LossAccount {
         let deleted = heads.iter().filter(|head| head.range.is_none_or(|(first, end)| first < end));
         account.merge(deleted.map(|head| {
             let name = head.partition.to_string();
-            let entry = everywhere(&name, head.range.unzip(), RecordState::Valid);
+            let entry = LossEntry::everywhere(&name, head.range.unzip(), RecordState::Valid);
             LossEntry { bytes: head.bytes.unwrap_or(0), ..with_groups(entry, plan, |of| *of == head.partition) }
         }));
         if heads.iter().any(|head| head.range.is_none()) {
             account.unchecked.insert(Unchecked::Config);
         }
         account
-    }
-}
-
-/// Returns an entry for records that every replica deletes.
-fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: RecordState) -> LossEntry {
-    LossEntry {
-        other_copies: OtherCopies::None,
-        on_all_replicas: true,
-        ..LossEntry::new(partition, range, LossCause::Plan, state)
     }
 }
 

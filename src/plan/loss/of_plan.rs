@@ -108,7 +108,7 @@ impl<'a> LogLosses<'a> {
             Verdict::Ask(ask) => match ask.decided {
                 OnLoss::SetAside => {
                     // Without a checkpoint, any record may have been acknowledged.
-                    let end = (self.log.high_watermark).or_else(|| self.end_on_disk(Offset::ZERO, None));
+                    let end = self.log.high_watermark.or_else(|| self.end_on_disk(Offset::ZERO, None));
                     return set_aside_entries(self.log, &self.holders, ask.lost_bytes, end);
                 }
                 OnLoss::Leave => return self.damaged(|_| true).collect(),
@@ -117,30 +117,12 @@ impl<'a> LogLosses<'a> {
             },
             Verdict::Truncate(cut) => self.truncation(cut).into_iter().collect(),
             Verdict::Delete(deletion) => self.deletion(deletion).into_iter().collect(),
-            Verdict::Salvage(salvage) => {
-                let dropped = salvage.lost_offsets().into_iter().map(|[first, last]| {
-                    let entry = self.range(first, last.plus(1), LossCause::Plan, RecordState::Damaged);
-                    let ranges = salvage.ranges.iter();
-                    let mut ranges = ranges.filter(|range| range.offsets.is_some_and(|[at, _]| at == first));
-                    let entry = LossEntry {
-                        bytes: ranges.next().map_or(0, |range| range.len),
-                        ..exact_if(salvage.is_exact, entry)
-                    };
-                    self.open_at_log_end(entry)
-                });
-                let hidden = salvage.markers().filter_map(|marker| {
-                    let records = marker.hidden_records?.get();
-                    let entry = self.range(marker.first_offset, marker.offset, LossCause::Plan, RecordState::Valid);
-                    Some(LossEntry { count: Count::Exact(records), valid_records: Some(records), ..entry })
-                });
-                hidden.chain(dropped).chain(self.tail(None)).collect()
-            }
+            Verdict::Salvage(salvage) => self.salvage(salvage),
             Verdict::Nothing | Verdict::Recover => self.recovery(None),
             Verdict::Skipped { .. } => self.recorded_cut().into_iter().collect(),
             _ => Vec::new(),
         };
-        let mut findings = self.log.findings.iter();
-        let open = findings.find(|finding| finding.code == FindingCode::HangingTransaction);
+        let open = self.log.findings.iter().find(|finding| finding.code == FindingCode::HangingTransaction);
         if let Some(last) = entries.last_mut() {
             let first = open.and_then(|finding| finding.offset);
             last.open_transaction = first.filter(|offset| Some(*offset) < last.first_offset);
@@ -159,6 +141,22 @@ impl<'a> LogLosses<'a> {
         entries
     }
 
+    /// Returns the records that a salvage hides behind a marker, those that it drops, and the lost end of the log.
+    fn salvage(&self, salvage: &Salvage) -> Vec<LossEntry> {
+        let hidden = salvage.markers().filter_map(|marker| {
+            let records = marker.hidden_records?.get();
+            let entry = self.range(marker.first_offset, marker.offset, LossCause::Plan, RecordState::Valid);
+            Some(LossEntry { count: Count::Exact(records), valid_records: Some(records), ..entry })
+        });
+        let dropped = salvage.lost_offsets().into_iter().map(|[first, last]| {
+            let entry = self.range(first, last.plus(1), LossCause::Plan, RecordState::Damaged);
+            let range = salvage.ranges.iter().find(|range| range.offsets.is_some_and(|[at, _]| at == first));
+            let bytes = range.map_or(0, |range| range.len);
+            self.open_at_log_end(LossEntry { bytes, ..exact_if(salvage.is_exact, entry) })
+        });
+        hidden.chain(dropped).chain(self.tail(None)).collect()
+    }
+
     /// Turns a dropped range at the end of the log into a lower bound, because no batch shows where it ended.
     fn open_at_log_end(&self, entry: LossEntry) -> LossEntry {
         if entry.last_offset.map(|last| last.plus(1)) != self.log.log_end_offset {
@@ -168,16 +166,14 @@ impl<'a> LogLosses<'a> {
         LossEntry { last_offset: None, count: Count::at_least(records), ..entry }
     }
 
-    fn range(&self, first: Offset, end: Offset, cause: LossCause, state: RecordState) -> LossEntry {
-        let range = (Some(first), Some(end));
-        LossEntry {
-            other_copies: self.holders.copies_of_range(),
-            ..LossEntry::new(&self.log.dir_name, range, cause, state)
-        }
+    /// Returns an entry for offsets of which no log end offset can prove a copy.
+    fn entry(&self, range: (Option<Offset>, Option<Offset>), cause: LossCause, state: RecordState) -> LossEntry {
+        let entry = LossEntry::new(&self.log.dir_name, range, cause, state);
+        LossEntry { other_copies: self.holders.copies_of_range(), ..entry }
     }
 
-    fn is_dense(&self) -> bool {
-        is_dense(self.log)
+    fn range(&self, first: Offset, end: Offset, cause: LossCause, state: RecordState) -> LossEntry {
+        self.entry((Some(first), Some(end)), cause, state)
     }
 
     fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {
@@ -220,7 +216,7 @@ impl<'a> LogLosses<'a> {
         let first = match ask.map(|decision| decision.reason) {
             Some(LossReason::LogStartBeyondEnd) => log.segments.first().map(|segment| segment.base_offset),
             Some(LossReason::SwapIncomplete | LossReason::SegmentReplaced) => None,
-            _ => (log.log_end_offset).or_else(|| self.cuts().filter_map(|cut| cut.offset).min()),
+            _ => log.log_end_offset.or_else(|| self.cuts().filter_map(|cut| cut.offset).min()),
         };
         let is_short = first.is_some() && first < log.high_watermark;
         if ask.is_none() && !is_short && self.cuts().next().is_none() {
@@ -235,9 +231,7 @@ impl<'a> LogLosses<'a> {
     /// Returns what startup cuts at damage that an earlier scan recorded. Only a new scan can count that.
     fn recorded_cut(&self) -> Option<LossEntry> {
         let first = self.cuts().filter_map(|cut| cut.offset).min()?;
-        let entry =
-            LossEntry::new(&self.log.dir_name, (Some(first), None), LossCause::StartupRecovery, RecordState::Valid);
-        Some(LossEntry { other_copies: self.holders.copies_of_range(), ..entry })
+        Some(self.entry((Some(first), None), LossCause::StartupRecovery, RecordState::Valid))
     }
 
     /// Returns the entry for everything from `first` on. `cuts` are its findings, and `valid` its intact records.
@@ -262,10 +256,8 @@ impl<'a> LogLosses<'a> {
             valid_records: valid,
             bytes: cuts.map(|cut| cut.lost_bytes).sum(),
             count: Count::at_least(valid.unwrap_or(0)),
-            other_copies: self.holders.copies_of_range(),
-            accepted: (log.findings.iter())
-                .any(|finding| has_lost_tail(finding) && finding.severity == Severity::Routine),
-            ..LossEntry::new(&log.dir_name, (first, None), cause, state)
+            accepted: log.findings.iter().any(|found| has_lost_tail(found) && found.severity == Severity::Routine),
+            ..self.entry((first, None), cause, state)
         };
         let Some(first) = first else { return entry };
         // The checkpoint is some seconds old, so the log reached at least this far.
@@ -278,11 +270,11 @@ impl<'a> LogLosses<'a> {
         let reached = on_disk.unwrap_or(first).max(acknowledged);
         // An emptied replica ends at offset 0, long before the records that retention has left.
         let refill =
-            (self.holders.proof).filter(|proof| state == RecordState::Missing && proof.refills(first, acknowledged));
+            self.holders.proof.filter(|proof| state == RecordState::Missing && proof.refills(first, acknowledged));
         let kept = refill.map_or(first, |proof| proof.leader_start.clamp(first, reached));
         let count = match known_end {
-            Some(end) if self.is_dense() => Count::Exact(span(first, end)),
-            _ if self.is_dense() => Count::at_least(span(kept, reached).max(valid.unwrap_or(0))),
+            Some(end) if is_dense(self.log) => Count::Exact(span(first, end)),
+            _ if is_dense(self.log) => Count::at_least(span(kept, reached).max(valid.unwrap_or(0))),
             _ => Count::at_least(valid.unwrap_or(0).max(u64::from(reached > kept))),
         };
         LossEntry {
@@ -307,7 +299,7 @@ impl<'a> LogLosses<'a> {
             return last.next_offset.filter(|end| *end > first);
         }
         let is_torn = |finding: &Finding| finding.damage.is_none() && finding.position.is_some();
-        if !self.is_dense() || self.cuts().any(is_torn) {
+        if !is_dense(self.log) || self.cuts().any(is_torn) {
             return None;
         }
         let places = self.log.findings.iter().filter_map(|finding| finding.damage);
@@ -324,16 +316,9 @@ impl<'a> LogLosses<'a> {
         let inner = self.cuts().filter_map(|cut| {
             // Junk after a segment's last batch holds no offsets.
             let (first, end) = self.inner_range(cut).filter(|(first, end)| first < end)?;
-            let state = match cut.lost_records {
-                Some(1..) => RecordState::Valid,
-                _ => RecordState::Damaged,
-            };
-            let entry = self.range(first, end, cause, state);
-            Some(LossEntry {
-                valid_records: cut.lost_records,
-                bytes: cut.lost_bytes,
-                ..exact_if(self.is_dense(), entry)
-            })
+            let state = if cut.lost_records > Some(0) { RecordState::Valid } else { RecordState::Damaged };
+            let entry = exact_if(is_dense(log), self.range(first, end, cause, state));
+            Some(LossEntry { valid_records: cut.lost_records, bytes: cut.lost_bytes, ..entry })
         });
         let is_short = log.log_end_offset.is_some() && log.log_end_offset < log.high_watermark;
         let last = self.cuts().filter(|cut| self.inner_range(cut).is_none());
@@ -350,13 +335,13 @@ impl<'a> LogLosses<'a> {
         let entry = LossEntry {
             valid_records: cut.lost_records,
             bytes: cut.lost_bytes,
-            other_copies: (self.holders).copies_of_tail(first, cut.end_before.max(acknowledged)),
+            other_copies: self.holders.copies_of_tail(first, cut.end_before.max(acknowledged)),
             ..self.range(first, cut.end_before, LossCause::Plan, RecordState::Valid)
         };
         // Records after a corrupt batch, or in a lost tail, are beyond `end_before`.
         let entry = if self.cuts().next().is_some() || acknowledged > cut.end_before {
             let reached = acknowledged.max(cut.end_before);
-            let offsets = if self.is_dense() { span(first, reached) } else { 0 };
+            let offsets = if is_dense(self.log) { span(first, reached) } else { 0 };
             LossEntry { last_offset: None, count: Count::at_least(offsets.max(cut.lost_records.unwrap_or(0))), ..entry }
         } else {
             let count = cut.lost_records.map_or(entry.count, Count::Exact);
@@ -374,7 +359,7 @@ impl<'a> LogLosses<'a> {
             DeletionCost::PastRetention => RecordState::Expired,
             DeletionCost::Records => RecordState::Valid,
         };
-        let range = (deletion.log_start_before).zip(self.log.log_start_offset);
+        let range = deletion.log_start_before.zip(self.log.log_start_offset);
         let range = range.filter(|(first, end)| first < end).unzip();
         let (bytes, other_copies) = match state {
             RecordState::Replica if self.log.drops_replica() => {
@@ -413,18 +398,14 @@ impl<'a> LogLosses<'a> {
             let range = (Some(damage.first_offset), end.or(damage.resume_offset));
             // The size of a cut includes the valid records after the damage.
             let has_valid = finding.is_cut() && finding.lost_records.is_some();
-            Some(LossEntry {
-                bytes: if has_valid { 0 } else { finding.lost_bytes },
-                other_copies: self.holders.copies_of_range(),
-                ..LossEntry::new(&self.log.dir_name, range, LossCause::AlreadyLost, RecordState::Damaged)
-            })
+            let bytes = if has_valid { 0 } else { finding.lost_bytes };
+            Some(LossEntry { bytes, ..self.entry(range, LossCause::AlreadyLost, RecordState::Damaged) })
         })
     }
 
     /// Returns the offsets that are in no segment.
     fn gaps(&self) -> impl Iterator<Item = LossEntry> {
-        let findings = self.log.findings.iter();
-        let gaps = findings.filter(|finding| finding.code == FindingCode::SegmentMissing);
+        let gaps = self.log.findings.iter().filter(|finding| finding.code == FindingCode::SegmentMissing);
         gaps.filter_map(|gap| {
             let first = gap.offset?;
             let mut bases = self.log.segments.iter().map(|segment| segment.base_offset);
@@ -448,14 +429,8 @@ fn set_aside_entries(log: &PartitionPlan, holders: &Holders, bytes: u64, end: Op
     let first = log.segments.first().map(|segment| segment.base_offset);
     let entry = LossEntry::new(&log.dir_name, (first, None), LossCause::Plan, RecordState::Replica);
     let first = first.unwrap_or_default();
-    let mut entry = LossEntry {
-        bytes,
-        other_copies: match end {
-            Some(end) => holders.copies_of_tail(first, end),
-            None => holders.copies_of_range(),
-        },
-        ..entry
-    };
+    let other_copies = end.map_or_else(|| holders.copies_of_range(), |end| holders.copies_of_tail(first, end));
+    let mut entry = LossEntry { bytes, other_copies, ..entry };
     let same_until = holders.proof.map(CopyProof::same_until);
     let Some(cut) = same_until.filter(|offset| first < *offset && Some(*offset) < end) else {
         return vec![entry];
@@ -492,8 +467,7 @@ impl Holders {
             Some(proof) if proof.same_until() <= first => return OtherCopies::None,
             _ => {}
         }
-        let evidence = self.evidence.as_ref();
-        let answered = evidence.filter(|evidence| evidence.source == EvidenceSource::Cluster);
+        let answered = self.evidence.as_ref().filter(|evidence| evidence.source == EvidenceSource::Cluster);
         let ends = answered.map_or(&[][..], |evidence| &evidence.ends);
         let lacks = |id: &i32| ends.iter().any(|(of, end)| of == id && *end <= first);
         match &self.others {
@@ -550,15 +524,14 @@ impl Finding {
 
 /// Returns the partitions that look as they do after a power cut.
 pub(crate) fn signs_of_lost_writes(plan: &RecoveryPlan) -> impl Iterator<Item = &PartitionPlan> {
-    let dirs = plan.log_dirs.iter();
-    let unclean = dirs.filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
+    let unclean = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
     let logs = unclean.flat_map(|dir| &dir.partitions);
     logs.filter(|log| has_sign_of_lost_writes(log) && matches!(DirName::parse(&log.dir_name), DirName::Normal(_)))
 }
 
 fn has_sign_of_lost_writes(log: &PartitionPlan) -> bool {
     let cuts = || log.findings.iter().filter(|finding| finding.is_cut());
-    let is_short = (log.findings.iter()).any(|finding| finding.code == FindingCode::EndBelowHighWatermark)
+    let is_short = log.findings.iter().any(|finding| finding.code == FindingCode::EndBelowHighWatermark)
         && cuts().all(|cut| cut.severity < Severity::Loss)
         && !matches!(log.verdict, Verdict::Truncate(_));
     // A salvage fills a lost end up to the checkpoint, which is older than the last write.
@@ -577,8 +550,8 @@ impl LogDirPlan {
     pub(crate) fn explains_sign(&self, now: &PartitionPlan) -> bool {
         let last_base = now.segments.last().map(|segment| segment.base_offset);
         let end = now.log_end_offset.or(last_base);
-        let marker = (self.stamps.iter()).find(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER);
-        let logs = (now.stamps.iter()).filter(|stamp| PartitionFile::parse(&stamp.name).is_log());
+        let marker = self.stamps.iter().find(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER);
+        let logs = now.stamps.iter().filter(|stamp| PartitionFile::parse(&stamp.name).is_log());
         let written = logs.map(|stamp| stamp.mtime_ns).max();
         let was_closed = self.stop == StopState::Clean && written <= marker.map(|stamp| stamp.mtime_ns);
         self.partitions.iter().any(|then| {

@@ -63,14 +63,16 @@ pub(in crate::route) fn least_deletion(
 /// The leaders then keep less for it to fetch, and they can count what a limit deletes.
 pub(in crate::route) fn steps_before_start(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Stage<Vec<RouteStep>> {
     let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some() && is_in_danger(budget));
-    let is_done = steps.iter().any(|step| matches!(step, RouteStep::Relieve(_) | RouteStep::SlowProducers { .. }));
+    let is_done = steps.iter().any(|step| step.remedy().is_some() || step.is_quota());
     if !has_flood || is_done || !need(space.cluster, || Unread::Cluster)?.answers {
         return ControlFlow::Continue(Vec::new());
     }
     let ReliefSteps { harmless, losses, .. } =
         rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
     // The answer about a file may spare the records, and the check after a move knows where the flood goes.
-    if !harmless.is_empty() || steps.iter().any(RouteStep::moves_growth) {
+    let moves_growth =
+        |step: &RouteStep| matches!(step, RouteStep::Cleanup(all) if all.iter().any(VolumeCleanup::moves_growth));
+    if !harmless.is_empty() || steps.iter().any(moves_growth) {
         return ControlFlow::Continue(Vec::new());
     }
     let mut added: Vec<RouteStep> = losses.into_iter().map(RouteStep::Relieve).collect();
@@ -86,12 +88,9 @@ pub(in crate::route) fn steps_before_start(space: SpaceOptions<'_>, steps: &[Rou
 /// Adds the files, the quota, the limits and the moves that a stopped broker needs once it runs.
 pub(in crate::route) fn add_steps_after_start(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     let relief = rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
-    let is_slowed = steps.iter().any(|step| matches!(step, RouteStep::SlowProducers { .. }))
-        || space.cluster.is_some_and(|cluster| cluster.quota.is_some());
-    if !is_slowed {
-        let mut budgets = space.budgets.iter();
-        let quota =
-            budgets.find_map(|budget| producers::after_start(space, budget, free_space::gain_of(budget, steps)));
+    if !space.has_quota() && !steps.iter().any(RouteStep::is_quota) {
+        let quota_for = |budget| producers::after_start(space, budget, free_space::gain_of(budget, steps));
+        let quota = space.budgets.iter().find_map(quota_for);
         steps.extend(quota);
     }
     if !space.choices.pending.is_empty() && !steps.iter().any(|step| matches!(step, RouteStep::SendLimits(_))) {
@@ -103,7 +102,7 @@ pub(in crate::route) fn add_steps_after_start(space: SpaceOptions<'_>, steps: &m
     let is_new = |step: &RouteStep| step.limits().iter().all(|limit| !limited.contains(&limit.topic));
     steps.extend(relief.losses.into_iter().map(RouteStep::Relieve).filter(is_new));
     steps.extend(relief.moves.into_iter().map(RouteStep::Relieve));
-    if steps.iter().any(|step| matches!(step, RouteStep::SlowProducers { .. })) {
+    if steps.iter().any(RouteStep::is_quota) {
         steps.push(RouteStep::LiftQuota);
     }
     ControlFlow::Continue(())
@@ -126,7 +125,7 @@ fn other_files(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Stage<Vec<(PathB
     let goals = dirs.map(|dir| VolumeGoal { dir: dir.clone(), bytes: 0, topic: None });
     let cleanups = need(space.cleanups, || Unread::Cleanups(goals.collect()))?;
     let is_left = |remedy: &&Remedy| {
-        let deletes_it = |step: &RouteStep| matches!(step, RouteStep::AskAboutFiles { files, .. } if files == *remedy);
+        let deletes_it = |step: &RouteStep| matches!(step, RouteStep::AskAboutFiles(asked) if asked.files == **remedy);
         matches!(remedy.action, RemedyAction::Files { .. }) && !steps.iter().any(deletes_it)
     };
     let of_volume =
@@ -134,7 +133,7 @@ fn other_files(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Stage<Vec<(PathB
     ControlFlow::Continue(cleanups.volumes.iter().map(|volume| of_volume(&volume.part)).collect())
 }
 
-fn needs_look(budget: &VolumeBudget) -> bool {
+fn needs_attention(budget: &VolumeBudget) -> bool {
     budget.missing() > 0 || budget.pressure.as_ref().is_some_and(is_at_risk)
 }
 
@@ -142,7 +141,7 @@ fn needs_look(budget: &VolumeBudget) -> bool {
 pub(crate) fn headings(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Vec<(PathBuf, Heading)> {
     let changes_volumes =
         |step: &RouteStep| matches!(step, RouteStep::Cleanup(_) | RouteStep::Relieve(_) | RouteStep::SendLimits(_));
-    if !space.budgets.iter().any(needs_look) && !steps.iter().any(changes_volumes) {
+    if !space.budgets.iter().any(needs_attention) && !steps.iter().any(changes_volumes) {
         return Vec::new();
     }
     let Planner { layout, volumes, .. } = Planner::after(space, steps, Horizon::Lasting);
@@ -152,13 +151,13 @@ pub(crate) fn headings(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Vec<(Pat
     all
 }
 
-/// Returns what an expert would try on the volumes that need a look.
+/// Returns what an expert would try on the volumes that need attention.
 pub(crate) fn hints(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Vec<Hint> {
     let mut hints = Vec::new();
     let mut savings = Vec::new();
     let limited: BTreeSet<String> = steps.iter().flat_map(RouteStep::limits).map(|limit| limit.topic).collect();
     let has_cleanup = steps.iter().any(|step| matches!(step, RouteStep::Cleanup(_)));
-    for budget in space.budgets.iter().filter(|budget| needs_look(budget)) {
+    for budget in space.budgets.iter().filter(|budget| needs_attention(budget)) {
         let lacking = budget.startup.saturating_sub(budget.free).saturating_add(budget.repairs);
         if has_cleanup
             && lacking > 0
@@ -186,7 +185,9 @@ impl<'a> Planner<'a> {
         for step in steps {
             match step {
                 RouteStep::Cleanup(volumes) => volumes.iter().for_each(|cleanup| planner.clean_up(cleanup)),
-                RouteStep::AskAboutFiles { dir, files, .. } if !files.is_unrecognized() => planner.apply(dir, files),
+                RouteStep::AskAboutFiles(asked) if !asked.files.is_unrecognized() => {
+                    planner.apply(&asked.dir, &asked.files)
+                }
                 RouteStep::Relieve(ClusterChange { dir, remedy }) => planner.apply(dir, remedy),
                 _ => {}
             }
@@ -194,16 +195,13 @@ impl<'a> Planner<'a> {
         planner
     }
 
-    pub(super) fn index_of(&self, dir: &Path) -> Option<usize> {
+    fn index_of(&self, dir: &Path) -> Option<usize> {
         self.volumes.iter().position(|volume| volume.budget.holds(dir))
     }
 
     fn clean_up(&mut self, cleanup: &VolumeCleanup) {
         let Some(volume) = self.index_of(&cleanup.dir) else { return };
-        for deleted in &cleanup.deleted {
-            self.layout.delete_oldest(volume, &deleted.dir, deleted.count, deleted.bytes);
-        }
-        self.layout.delete_stale(volume, cleanup.stale_bytes);
+        cleanup.deleted.remove_from(&mut self.layout, volume);
         for remedy in cleanup.selection.marked() {
             self.apply(&cleanup.dir, remedy);
         }
@@ -211,21 +209,28 @@ impl<'a> Planner<'a> {
 
     fn apply(&mut self, dir: &Path, remedy: &Remedy) {
         let Some(volume) = self.index_of(dir) else { return };
-        let moves = match &remedy.action {
-            RemedyAction::Fit(fit) => return self.layout.set_limits(&fit.change()),
-            RemedyAction::Retention(limit) => return self.layout.set_limits(&limit.change()),
-            RemedyAction::KeepCompacted { topic, change } => return self.layout.set_cleaner(topic, *change),
-            RemedyAction::DeleteRecords(cuts) => return self.delete_before(volume, cuts),
+        match &remedy.action {
+            RemedyAction::Fit(fit) => self.layout.set_limits(&fit.change()),
+            RemedyAction::Retention(limit) => self.layout.set_limits(&limit.change()),
+            RemedyAction::KeepCompacted { topic, change } => self.layout.set_cleaner(topic, *change),
+            RemedyAction::DeleteRecords(cuts) => self.delete_before(volume, cuts),
             // Deleting a replica frees nothing for long, because Kafka fetches it again.
-            RemedyAction::Replica { .. } => return,
-            RemedyAction::Move { partition, to, .. } => vec![(partition, to)],
-            RemedyAction::Balance(moves) => moves.iter().map(|planned| (&planned.partition, &planned.to)).collect(),
-            _ => return self.layout.free(volume, remedy.freed),
+            RemedyAction::Replica { .. } => {}
+            RemedyAction::Move { .. } | RemedyAction::Balance(_) => self.layout.apply_moves(&self.moves_of(remedy)),
+            _ => self.layout.free(volume, remedy.freed),
+        }
+    }
+
+    /// Returns the moves of `remedy` to the volumes of the layout.
+    pub(super) fn moves_of(&self, remedy: &Remedy) -> Vec<VolumeMove> {
+        let to_volume = |partition: &TopicPartition, dir: &Path| {
+            Some(VolumeMove { partition: partition.clone(), to: self.index_of(dir)? })
         };
-        let moves = moves
-            .into_iter()
-            .filter_map(|(partition, to)| Some(VolumeMove { partition: partition.clone(), to: self.index_of(to)? }));
-        self.layout.apply_moves(&moves.collect::<Vec<_>>());
+        match &remedy.action {
+            RemedyAction::Move { partition, to, .. } => Vec::from_iter(to_volume(partition, to)),
+            RemedyAction::Balance(all) => all.iter().filter_map(|one| to_volume(&one.partition, &one.to)).collect(),
+            _ => Vec::new(),
+        }
     }
 
     fn delete_before(&mut self, volume: usize, cuts: &[(TopicPartition, Offset)]) {

@@ -29,6 +29,7 @@ use crate::plan::volumes::{
     Horizon, NEARLY_FULL, Pressure, Projection, RESCUE_SECONDS, UsageCause, VolumeChange, VolumeLayout, VolumeMove,
     WEEK_SECONDS, move_limit, size_for,
 };
+use crate::route::free_space::DeletedFiles;
 use crate::route::next_step::StepKind;
 use crate::route::{copy_seconds, free_space};
 use crate::terms::Order;
@@ -61,8 +62,7 @@ pub(crate) fn is_at_risk(pressure: &Pressure) -> bool {
 /// Returns the volumes that are at risk. If there is one, it adds those that fill at the lasting rates, which a pause
 /// or a quota can hide, so that one fix covers them all.
 pub(super) fn volumes_to_fix(space: SpaceOptions<'_>) -> Vec<&VolumeBudget> {
-    let mut pressures = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
-    if !pressures.any(|pressure| is_at_risk(pressure) || pressure.quota_age.is_some()) {
+    if !space.pressures().any(|pressure| is_at_risk(pressure) || pressure.quota_age.is_some()) {
         return Vec::new();
     }
     let Planner { layout, volumes, .. } = Planner::new(space, Horizon::Lasting);
@@ -88,8 +88,7 @@ pub(super) fn full_at(budget: &VolumeBudget) -> u64 {
 
 /// Returns the volumes as they would be without the quota, with the limits that are set or wait to be set.
 pub(super) fn layout(space: SpaceOptions<'_>, horizon: Horizon) -> VolumeLayout {
-    let pressures = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
-    let mut layout = VolumeLayout::of(pressures.map(|pressure| &*pressure.projection));
+    let mut layout = VolumeLayout::of(space.pressures().map(|pressure| &*pressure.projection));
     layout.horizon = horizon;
     for topic in space.budgets.iter().filter_map(VolumeBudget::topic) {
         layout.add_flood(topic);
@@ -140,8 +139,7 @@ impl ReliefSteps {
     }
 
     fn has(&self, remedy: &Remedy) -> bool {
-        let is_harmless =
-            self.harmless.iter().any(|step| matches!(step, RouteStep::Relieve(change) if change.remedy == *remedy));
+        let is_harmless = self.harmless.iter().any(|step| step.remedy() == Some(remedy));
         is_harmless || self.losses.iter().any(|change| change.remedy == *remedy)
     }
 }
@@ -302,7 +300,7 @@ impl<'a> Planner<'a> {
 
     /// Takes the remedies that lose nothing, apart from moves. Returns whether they free the `excess` bytes.
     fn take_harmless(&mut self, volume: Volume<'a>, mut excess: u64) -> bool {
-        if self.space.attempts.contains_key(&RouteAttempt::Remedy) {
+        if self.space.has_tried(RouteAttempt::Remedy) {
             return false;
         }
         let filling = volume.pressure.fastest().and_then(|share| share.cause.topic());
@@ -338,7 +336,7 @@ impl<'a> Planner<'a> {
     /// Asks about the largest file that may be needed, if all such files together free the `excess` bytes or it is
     /// large.
     fn ask_about_file(&mut self, volume: Volume<'a>, excess: u64) {
-        if self.space.attempts.contains_key(&RouteAttempt::Remedy) {
+        if self.space.has_tried(RouteAttempt::Remedy) {
             return;
         }
         let all: u64 = volume.rows().filter(|remedy| remedy.may_be_needed()).map(|remedy| remedy.freed).sum();
@@ -375,12 +373,8 @@ impl<'a> Planner<'a> {
             let Some(to) = destination.and_then(|budget| list.open_dirs.iter().find(|dir| budget.holds(dir))) else {
                 continue;
             };
-            let action = RemedyAction::Move {
-                partition: partition.clone(),
-                from: list.dir.clone(),
-                to: to.clone(),
-                catch_up: 0,
-            };
+            let from = list.dir.clone();
+            let action = RemedyAction::Move { partition: partition.clone(), from, to: to.clone(), catch_up: 0 };
             let remedy = Remedy {
                 within_ms: Some(list.pending_ms),
                 brokers: list.broker.into_iter().collect(),
@@ -399,15 +393,10 @@ impl<'a> Planner<'a> {
 
     /// Takes the balance in place of several moves, if it makes the volume fit and overfills no other.
     fn take_balance(&mut self, volume: Volume<'a>) -> bool {
-        let Some(remedy @ Remedy { action: RemedyAction::Balance(planned), .. }) =
-            volume.rows().find(|remedy| matches!(remedy.action, RemedyAction::Balance(_)))
-        else {
+        let Some(remedy) = volume.rows().find(|remedy| matches!(remedy.action, RemedyAction::Balance(_))) else {
             return false;
         };
-        let moves = planned.iter().filter_map(|planned| {
-            Some(VolumeMove { partition: planned.partition.clone(), to: self.index_of(&planned.to)? })
-        });
-        let moves: Vec<_> = moves.collect();
+        let moves = self.moves_of(remedy);
         let mut balanced = self.layout.clone();
         balanced.apply_moves(&moves);
         let peaks = balanced.peaks();
@@ -528,7 +517,7 @@ impl<'a> Planner<'a> {
             self.layout.forbid_moves(volume.index, |bytes| copy_seconds(bytes) > time_left);
         }
         let limit = self.layout.size_limit(volume.index, topic);
-        let untried = if self.space.attempts.contains_key(&RouteAttempt::SizeLimit) { None } else { limit };
+        let untried = if self.space.has_tried(RouteAttempt::SizeLimit) { None } else { limit };
         let Some(limit) = untried else {
             // Retention and compaction reach an active segment only once it is closed.
             let roll = volume.rows().find(|remedy| remedy.is_roll() && remedy.topic() == Some(topic));
@@ -555,7 +544,7 @@ impl<'a> Planner<'a> {
     /// Deletes the oldest records that a served volume cannot keep for the 12 hours.
     fn delete_records(&mut self, volume: Volume<'a>) {
         let Some(list) = volume.list else { return };
-        if !self.is_filled_by_topics(volume) || self.space.attempts.contains_key(&RouteAttempt::DeleteRecords) {
+        if !self.is_filled_by_topics(volume) || self.space.has_tried(RouteAttempt::DeleteRecords) {
             return;
         }
         let mut logs = list.deletable.clone();
@@ -569,10 +558,8 @@ impl<'a> Planner<'a> {
             groups: self.space.cluster.and_then(|cluster| cluster.commits.as_ref()).unwrap_or(&unread),
             others: &VolumeRemedies { budget, ..VolumeRemedies::default() },
         };
-        let choices = free_space::with_records(
-            &candidates,
-            &Choices { topics: self.space.choices.topics(), ..Choices::default() },
-        );
+        let allowed = Choices { topics: self.space.choices.topics(), ..Choices::default() };
+        let choices = free_space::with_records(&candidates, &allowed);
         let Some((bytes, choices)) = self.least_deletion(volume, &candidates, choices) else { return };
         let selection = candidates.select(bytes, &choices, &Marks::default());
         let mut cuts = Vec::new();
@@ -607,10 +594,7 @@ impl<'a> Planner<'a> {
             let mut layout = self.layout.clone();
             layout.horizon = Horizon::Rescue(seconds);
             let selection = list.select(bytes, choices, &Marks::default());
-            for deleted in free_space::deleted_segments(list, &selection) {
-                layout.delete_oldest(volume.index, &deleted.dir, deleted.count, deleted.bytes);
-            }
-            layout.delete_stale(volume.index, free_space::stale_bytes(list, &selection));
+            DeletedFiles::of(list, &selection).remove_from(&mut layout, volume.index);
             layout.peaks().get(volume.index).is_some_and(|peak| *peak <= self.enough(volume))
         };
         let is_repeated = list.logs.iter().any(|log| volume.pressure.is_restrained(&log.topic_partition.topic));
@@ -631,9 +615,9 @@ impl<'a> Planner<'a> {
         }
         // A topic at its size limit has not grown, and would soon fill the space again.
         let mut sparing = choices.clone();
-        sparing
-            .topics
-            .extend(volume.projection().topics_at_size_limit().into_iter().map(|topic| (topic.to_owned(), false)));
+        for topic in volume.projection().topics_at_size_limit() {
+            sparing.topics.insert(topic.to_owned(), false);
+        }
         if sparing != choices && lasts(enough / 4, &sparing, DELETION_SECONDS) {
             choices = sparing;
         }
@@ -659,7 +643,7 @@ impl<'a> Planner<'a> {
     }
 
     fn shorten_large_topics(&mut self, volume: Volume<'a>) {
-        if !self.is_filled_by_topics(volume) || self.space.attempts.contains_key(&RouteAttempt::Fit) {
+        if !self.is_filled_by_topics(volume) || self.space.has_tried(RouteAttempt::Fit) {
             return;
         }
         let Some(mut fit) = self.layout.fit(volume.index, &self.space.choices.topics(), None) else { return };

@@ -60,16 +60,7 @@ pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effe
 
 impl ActiveRun {
     pub(super) fn new(outline: Arc<Outline>, is_for_limits: bool) -> Self {
-        let run = Run::new(Consent::new(outline));
-        Self {
-            run,
-            is_for_limits,
-            phase: RunPhase::Checking,
-            since: None,
-            asked_at: None,
-            awaited: None,
-            has_retried_limit: false,
-        }
+        Self { run: Run::new(Consent::new(outline)), is_for_limits, ..Self::default() }
     }
 
     /// Makes the next decision wait for a check that ends after `now`.
@@ -174,7 +165,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 
 /// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
 fn follow_release(state: &mut State, effects: &mut Effects) {
-    let is_pending = |step: &NextStep| step.kind.is_stop() || step.code.as_deref() == Some(MAY_START);
+    let is_pending = |step: &NextStep| step.kind.is_stop() || step.has_code(MAY_START);
     let is_released =
         state.world.is_broker_down() && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
     let route = &mut state.view.route;
@@ -402,8 +393,7 @@ fn on_step_failed(state: &mut State, cause: String, effects: &mut Effects) {
 fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>, effects: &mut Effects) {
     let route = &mut state.view.route;
     let title = step.title.clone();
-    let effect = step.effect.clone();
-    route.taken.push(TakenStep { task: step.task, title, effect, running_plan });
+    route.taken.push(TakenStep { task: step.task, title, effect: step.effect.clone(), running_plan });
     if let Some(outline) = &mut route.outline
         && let Some(at) = outline.steps.iter().position(|listed| listed.task == step.task)
     {
@@ -452,8 +442,7 @@ fn end(state: &mut State, how: RouteRunEnd, effects: &mut Effects) {
 }
 
 fn save(state: &State, effects: &mut Effects) {
-    let route = &state.view.route;
-    let record = RunRecord { at: state.now.0, spared: route.spared.clone() };
+    let record = RunRecord { at: state.now.0, spared: state.view.route.spared.clone() };
     effects.push(Effect::Route(RouteTask::Save(Some(record))));
 }
 

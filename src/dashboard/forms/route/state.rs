@@ -54,7 +54,7 @@ pub(crate) enum RoutePreview {
 }
 
 /// A confirmed route.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ActiveRun {
     pub(crate) run: Run,
@@ -71,8 +71,9 @@ pub(crate) struct ActiveRun {
     pub(crate) has_retried_limit: bool,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) enum RunPhase {
+    #[default]
     Checking,
     /// It waits for Kafka or for the operator.
     Waiting,
@@ -159,20 +160,17 @@ pub(crate) enum RouteTask {
 pub(crate) enum RouteEvent {
     /// An earlier dashboard has left this run unfinished.
     Found(RunRecord),
+    /// The route of a crash loop, or why there is none.
     Previewed(Result<Arc<Outline>, String>),
     /// The plan of a step loses no more than was confirmed, and its preconditions hold.
-    OfflineReady {
-        plan: Arc<RecoveryPlan>,
-        facts: Arc<PlanFacts>,
-        cost: StepCost,
-    },
-    ChangeReady {
-        checked: Arc<CheckedChange>,
-        cost: StepCost,
-    },
+    OfflineReady { plan: Arc<RecoveryPlan>, facts: Arc<PlanFacts>, cost: StepCost },
+    /// The same holds for a change to the running cluster.
+    ChangeReady { checked: Arc<CheckedChange>, cost: StepCost },
     /// The plan of a step would change nothing any more.
     Needless,
+    /// The command of the service has succeeded.
     ServiceRan(ServiceAction),
+    /// A step has failed, or goes beyond the consent.
     Ended(RouteRunEnd),
 }
 

@@ -285,11 +285,8 @@ fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
     }
     let has_steps = outline.is_some_and(|outline| outline.listed().next().is_some());
     let can_run = runnable(state).is_some() && obstacle(state).is_none();
-    let run_label = if state.view.route.end.as_ref().is_none_or(|end| *end == RouteRunEnd::Finished) {
-        "Run all"
-    } else {
-        "Continue"
-    };
+    let is_new_run = matches!(state.view.route.end, None | Some(RouteRunEnd::Finished));
+    let run_label = if is_new_run { "Run all" } else { "Continue" };
     let keys = [
         can_run.then_some(KeyHint::new("w", run_label)),
         has_steps.then_some(KeyHint::new("R", "Next step only")),
@@ -319,9 +316,8 @@ fn details(step: &OutlineStep, scroll: usize, state: &State, theme: &Theme) -> D
 
 fn spare(topics: &[String], cursor: usize, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Spare a topic", WIDTH);
-    dialog
-        .body
-        .text("A spared topic loses no record, and gets no limit. Other topics may pay in its place.", theme.text);
+    let text = "A spared topic loses no record, and gets no limit. Other topics may pay in its place.";
+    dialog.body.text(text, theme.text);
     for (index, topic) in topics.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
         let check = if state.view.route.spared.contains(topic) { "[x] " } else { "[ ] " };
