@@ -210,7 +210,7 @@ impl<'a> AdminRun<'a> {
                 let _ = JsonReport::new(self.out).line(&JsonLine::Moving(line));
                 let _ = self.out.flush();
             } else {
-                let _ = writeln!(output::stderr(), "Copying: {text}");
+                output::note(format!("Copying: {text}"));
             }
         };
         let applied = match self.live.run(admin.apply(plan, confirmed, Some(&words), MoveEnd::Follow(&mut on_progress)))
@@ -363,7 +363,6 @@ impl<'a> AdminRun<'a> {
         Ok(())
     }
 
-    /// Writes the JSON summary, and returns `exit`.
     fn finish(
         &mut self,
         plan: &AdminPlan,

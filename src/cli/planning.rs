@@ -53,11 +53,11 @@ impl Host {
 }
 
 /// An observer that shows only the progress of scans.
-pub(super) struct ScanProgress<F: FnMut(ProgressLine) -> Result<(), OpError>>(pub(super) F);
+pub(super) struct ScanProgress;
 
-impl<F: FnMut(ProgressLine) -> Result<(), OpError>> Observer for ScanProgress<F> {
+impl Observer for ScanProgress {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        follow(handle, &mut self.0)
+        follow(handle, |_| Ok(()))
     }
 }
 
@@ -84,10 +84,9 @@ const TICK: Duration = Duration::from_millis(50);
 
 /// Shows only the progress of a check.
 pub(super) enum CheckProgressObserver {
-    /// The caller wants only the verdict. `Step` also plans the next step, and `Route` all steps until the broker
-    /// serves.
+    /// The caller wants only the verdict.
     Verdict,
-    Step,
+    /// The caller also wants all steps until the broker serves.
     Route,
 }
 
@@ -99,7 +98,7 @@ impl Observer for CheckProgressObserver {
 
 impl CheckObserver for CheckProgressObserver {
     fn wants_step(&self) -> bool {
-        !matches!(self, Self::Verdict)
+        matches!(self, Self::Route)
     }
 
     fn wants_outline(&self) -> Option<BTreeSet<String>> {

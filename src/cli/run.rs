@@ -8,16 +8,17 @@ use std::io::{self, IsTerminal as _, Write};
 
 use super::args::GlobalArgs;
 use super::args::command::{Command, Incomplete, Invocation};
-use super::command::cleanup::list_cleanups;
-use super::command::dump::DumpDepth;
 use super::command::metadata::{MetadataArgs, MetadataCommand};
-use super::command::quarantine::{LsArgs, quarantine_ls};
-use super::command::status::StatusArgs;
-use super::command::truncate::list_truncations;
+use super::command::{
+    accept_loss, audit, balance, cleanup, completions, cordon, dashboard, delete_records, demo, dump, elect, evacuate,
+    explain, export, groups, job, jobs, man, metadata, mirror, move_replica, preflight, prescan, quarantine, quota,
+    recover, replay, replicas, rescue_pod, retention, salvage, scan, segments, status, stop, transactions, truncate,
+    undo, verify, volumes, watch,
+};
 use super::context::choose_login;
+use super::help;
 use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter, status_line};
 use super::report::JsonReport;
-use super::{command, help};
 use crate::host::encoding::hidden_settings;
 use crate::host::names::{check_partition_paths, select_on_host};
 use crate::host::topics::topic_config_problems;
@@ -246,10 +247,10 @@ fn warn(finding: &Finding) {
 /// Opens the dashboard, or prints the status if there is no terminal.
 fn without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let context = Context::read(global, SettingFlags::default())?;
-    if command::has_terminal() {
-        return command::dashboard(context, global.record.clone(), None);
+    if dashboard::has_terminal() {
+        return dashboard::show_host(context, global.record.clone());
     }
-    command::status(&context, &StatusArgs::default(), out)
+    status::status(&context, &status::StatusArgs::default(), out)
 }
 
 fn suggest_demo(error: OpError) -> OpError {
@@ -273,52 +274,52 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
     let with_quarantine = |quarantine| with_rate(None, quarantine);
     let plain = || with_quarantine(None);
     match command {
-        Command::Scan(args) => command::scan(&with_rate(args.rate, None)?, args, out),
-        Command::Recover(args) => command::recover(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Salvage(args) => command::salvage(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Truncate(args) => command::truncate(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Verify(args) => command::verify(&with_rate(args.rate, args.quarantine.clone())?, args, out),
-        Command::Preflight(args) => command::preflight(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Prescan(args) => command::prescan(&with_rate(args.rate, None)?, args, out),
-        Command::Undo(args) => command::undo(&plain()?, args, out),
-        Command::Metadata(args) => command::metadata(&with_quarantine(args.quarantine())?, args, out),
-        Command::Segments(args) => command::segments(&with_rate(args.rate, None)?, args, out),
+        Command::Scan(args) => scan::scan(&with_rate(args.rate, None)?, args, out),
+        Command::Recover(args) => recover::recover(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Salvage(args) => salvage::salvage(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Truncate(args) => truncate::truncate(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Verify(args) => verify::verify(&with_rate(args.rate, args.quarantine.clone())?, args, out),
+        Command::Preflight(args) => preflight::preflight(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Prescan(args) => prescan::prescan(&with_rate(args.rate, None)?, args, out),
+        Command::Undo(args) => undo::undo(&plain()?, args, out),
+        Command::Metadata(args) => metadata::metadata(&with_quarantine(args.quarantine())?, args, out),
+        Command::Segments(args) => segments::segments(&with_rate(args.rate, None)?, args, out),
         Command::Dump(args) => {
-            let depth = if args.records { DumpDepth::Records } else { DumpDepth::Batches };
-            command::dump::dump(&args.file, depth, args.json, out)
+            let depth = if args.records { dump::DumpDepth::Records } else { dump::DumpDepth::Batches };
+            dump::dump(&args.file, depth, args.json, out)
         }
-        Command::Export(args) => command::export(args, global),
-        Command::RescuePod(args) => command::rescue_pod(args, global, out),
-        Command::Status(args) => command::status(&plain()?, args, out),
-        Command::Cleanup(args) => command::cleanup(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Volumes(args) => command::volumes(&plain()?, args, out),
-        Command::Replicas(args) => command::replicas(&plain()?, args, out),
-        Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
-        Command::Replay(args) => command::replay(args, global, out),
-        Command::Retention(args) => command::retention(&plain()?, args, out),
-        Command::DeleteRecords(args) => command::delete_records(&plain()?, args, out),
-        Command::Quota(args) => command::quota(&plain()?, args, out),
-        Command::Move(args) => command::move_replica(&plain()?, args, out),
-        Command::Balance(args) => command::balance(&plain()?, args, out),
-        Command::Transactions(args) => command::transactions(&plain()?, args, out),
-        Command::Cordon(args) => command::cordon(&plain()?, args, out),
-        Command::Quarantine(action) => command::quarantine(action, global, out),
-        Command::Mirror(args) => command::mirror(&plain()?, args, out),
-        Command::Audit(args) => command::audit(&plain()?, args, out),
-        Command::Jobs(args) => command::jobs(&plain()?, args, out),
-        Command::Stop(args) => command::stop(&plain()?, args, out),
-        Command::Job(args) => command::job(&plain()?, args),
-        Command::Completions(args) => command::completions(args, help::documented(), out),
-        Command::Man => command::man(help::documented(), out),
-        Command::AcceptLoss(args) => command::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Evacuate(args) => command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out),
-        Command::Elect(args) => command::elect(&plain()?, args, out),
-        Command::Groups(args) => command::groups(&plain()?, args, out),
-        Command::Explain(args) => command::explain(&args.code, args.json, out),
+        Command::Export(args) => export::export(&with_rate(args.rate, None)?, args),
+        Command::RescuePod(args) => rescue_pod::rescue_pod(args, global, out),
+        Command::Status(args) => status::status(&plain()?, args, out),
+        Command::Cleanup(args) => cleanup::cleanup(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Volumes(args) => volumes::volumes(&plain()?, args, out),
+        Command::Replicas(args) => replicas::replicas(&plain()?, args, out),
+        Command::Watch(args) => watch::watch(&plain()?, args, global.record.as_deref(), out),
+        Command::Replay(args) => replay::replay(args, global, out),
+        Command::Retention(args) => retention::retention(&plain()?, args, out),
+        Command::DeleteRecords(args) => delete_records::delete_records(&plain()?, args, out),
+        Command::Quota(args) => quota::quota(&plain()?, args, out),
+        Command::Move(args) => move_replica::move_replica(&plain()?, args, out),
+        Command::Balance(args) => balance::balance(&plain()?, args, out),
+        Command::Transactions(args) => transactions::transactions(&plain()?, args, out),
+        Command::Cordon(args) => cordon::cordon(&plain()?, args, out),
+        Command::Quarantine(action) => quarantine::quarantine(action, global, out),
+        Command::Mirror(args) => mirror::mirror(&plain()?, args, out),
+        Command::Audit(args) => audit::audit(&plain()?, args, out),
+        Command::Jobs(args) => jobs::jobs(&plain()?, args, out),
+        Command::Stop(args) => stop::stop(&plain()?, args, out),
+        Command::Job(args) => job::job(&plain()?, args),
+        Command::Completions(args) => completions::completions(args, help::documented(), out),
+        Command::Man => man::man(help::documented(), out),
+        Command::AcceptLoss(args) => accept_loss::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Evacuate(args) => evacuate::evacuate(&with_quarantine(args.quarantine.clone())?, args, out),
+        Command::Elect(args) => elect::elect(&plain()?, args, out),
+        Command::Groups(args) => groups::groups(&plain()?, args, out),
+        Command::Explain(args) => explain::explain(&args.code, args.json, out),
         Command::Json => print_topic("json", out),
         Command::Options => print_topic("options", out),
         Command::Incomplete(incomplete) => Ok(list_choices(incomplete, global)),
-        Command::Demo(args) => command::demo(args, global),
+        Command::Demo(args) => demo::demo(args, global),
     }
 }
 
@@ -332,9 +333,9 @@ fn list_choices(incomplete: &Incomplete, global: &GlobalArgs) -> Exit {
     let err = &mut output::stderr();
     let _ = writeln!(err, "Choose {choice}.\n");
     let listed = Context::read(global, SettingFlags::default()).and_then(|context| match incomplete {
-        Incomplete::Undo => quarantine_ls(&context, &LsArgs { json: false }, err).map(drop),
-        Incomplete::Cleanup(on) => list_cleanups(&context, on.as_deref(), err),
-        Incomplete::Truncate(partition) => list_truncations(&context, partition, err),
+        Incomplete::Undo => quarantine::quarantine_ls(&context, &quarantine::LsArgs { json: false }, err).map(drop),
+        Incomplete::Cleanup(on) => cleanup::list_cleanups(&context, on.as_deref(), err),
+        Incomplete::Truncate(partition) => truncate::list_truncations(&context, partition, err),
     });
     if let Err(error) = listed {
         let _ = error.write(err);

@@ -61,10 +61,7 @@ pub(crate) fn command_of(plan: &RecoveryPlan) -> CommandLine {
 
 /// Returns the command that truncates `partition`.
 pub(crate) fn truncation(partition: &TopicPartition, target: TruncationTarget) -> Builder<Truncate> {
-    with_target(CommandLine::truncate().partition(partition), target)
-}
-
-fn with_target(line: Builder<Truncate>, target: TruncationTarget) -> Builder<Truncate> {
+    let line = CommandLine::truncate().partition(partition);
     match target {
         TruncationTarget::Offset(offset) => line.delete_from(offset),
         TruncationTarget::Epoch(epoch) => line.to_epoch(epoch),

@@ -7,7 +7,6 @@ use crate::plan::{
 
 use crate::plan::preflight::METADATA_LOG_DIR;
 
-use super::admin;
 use super::command_line::short_hash;
 use crate::plan::loss::{Count, LossAccount, LossCause, OtherCopies, RecordState};
 use crate::present::text;
@@ -133,7 +132,10 @@ impl Phrase {
         match plan.class() {
             Class::A => Self::Yes,
             Class::B => Self::Exactly(plan.object()),
-            Class::C => Self::Exactly(format!("{host} {}", admin::loss_phrase(plan))),
+            Class::C => {
+                let loss = plan.loss.bytes.map_or_else(|| plan.object(), text::bytes);
+                Self::Exactly(format!("{host} {loss}"))
+            }
         }
     }
 

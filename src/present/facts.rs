@@ -28,10 +28,7 @@ pub enum BrokerRunState {
     /// No process uses the log dirs.
     Down,
     /// A process uses the log dirs.
-    Running {
-        /// The process id, if it is known.
-        pid: Option<u32>,
-    },
+    Running { pid: Option<u32> },
 }
 
 /// The supervisor that would start the broker, and how to keep it from doing so.
@@ -49,7 +46,6 @@ pub struct SupervisorOverview {
 pub struct BrokerFacts {
     /// `node.id` or `broker.id`.
     pub node_id: Option<i32>,
-    /// The `cluster.id` of the broker's cluster.
     pub cluster_id: Option<String>,
     /// The Kafka version that was given, detected or assumed.
     pub version: KafkaVersion,
@@ -60,10 +56,8 @@ pub struct BrokerFacts {
     pub is_version_guessed: bool,
     /// The path of `server.properties`.
     pub config: Option<PathBuf>,
-    /// Whether the broker is running.
     #[serde(rename = "presence")]
     pub broker_state: BrokerRunState,
-    /// The supervisor that would start the broker, if one was found.
     pub supervisor: Option<SupervisorOverview>,
     /// The flags that select this broker on a command line.
     pub flags: Vec<String>,

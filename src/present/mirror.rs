@@ -20,14 +20,13 @@ use crate::present::text::{age, bytes, count, duration, offset, plural, span};
 use crate::terms::command_line::CommandWord;
 use crate::terms::{CommandLine, KafkaVersion, Offset, Order, Placeholder, Timestamp, shell};
 
+pub(crate) use crate::present::text::UNKNOWN;
+
 /// A flow counts as stalled when its newest heartbeat is this old, in ms. Heartbeats are written every few seconds.
 const STALLED_MS: i64 = 300_000;
 
 /// The number of partitions that are kept for the first page of the Mirror pane.
 const MAX_WORST: usize = 40;
-
-/// The text for a number that could not be determined.
-pub(crate) const UNKNOWN: &str = "unknown";
 
 /// The state of MirrorMaker 2.
 #[derive(Debug, Clone, Default)]
@@ -100,7 +99,6 @@ impl MirrorState {
     }
 }
 
-/// One flow.
 #[derive(Debug, Clone)]
 pub struct MirrorFlow {
     pub name: FlowName,

@@ -2,15 +2,6 @@
 
 use crate::plan::{OnLoss, PartitionPlan, Verdict};
 use crate::present::text;
-use crate::terms::Timestamp;
-
-/// Says how old the information about a partition's replicas is: `just now` or `3 min ago`.
-pub(crate) fn age_text(as_of: Timestamp, now: Timestamp) -> String {
-    match now.0.saturating_sub(as_of.0) {
-        ..1000 => "just now".to_owned(),
-        _ => text::age(as_of, now),
-    }
-}
 
 /// A summary names this many partitions and counts the rest.
 pub(crate) const MAX_NAMES: usize = 3;

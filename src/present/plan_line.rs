@@ -3,9 +3,7 @@
 /// The severity of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tone {
-    /// The line is neutral.
     Plain,
-    /// The line is good news.
     Good,
     /// The line describes a change or a problem.
     Warn,
@@ -13,13 +11,11 @@ pub(crate) enum Tone {
     Danger,
 }
 
-/// A labelled line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PlanLine {
     /// The label; empty if the line continues the one above.
     pub label: &'static str,
     pub text: String,
-    /// The severity.
     pub tone: Tone,
 }
 

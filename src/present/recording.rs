@@ -142,7 +142,6 @@ struct Other {
     kind: BTreeMap<String, serde_json::Value>,
 }
 
-/// The result of a verify.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Verified {
     /// The number of partitions that were read.

@@ -17,8 +17,7 @@ use crate::present::text::{bytes, count, duration, offset, plural, rate, sentenc
 use crate::terms::{CommandLine, Order, TopicPartition};
 
 pub use crate::check::cluster_facts as facts;
-
-pub(crate) const UNKNOWN: &str = "unknown";
+pub(crate) use crate::present::text::UNKNOWN;
 
 pub(crate) const COPY_FIRST: &str = "Copy the partition's directory first if you need these records.";
 
@@ -230,7 +229,6 @@ pub(crate) struct ReplicaTotals {
     pub(crate) only_one_in_sync: u64,
 }
 
-/// A problem of the sampled replicas.
 pub(crate) struct ReplicaProblem {
     pub(crate) urgency: Urgency,
     /// The verdict, if this is the worst problem.

@@ -32,7 +32,6 @@ enum ReviewedPlan<'a> {
     Admin(&'a AdminPlan),
 }
 
-/// The risk of a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Risk {
     pub(crate) label: &'static str,
@@ -170,7 +169,6 @@ impl<'a> PlanReview<'a> {
 }
 
 impl Risk {
-    /// Returns the label, the class and the explanation.
     fn text(&self) -> String {
         let class = self.class.map_or_else(String::new, |class| format!(" (class {class:?})"));
         let explanation = self.explanation.map_or_else(String::new, |text| format!(". {text}"));

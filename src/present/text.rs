@@ -1,12 +1,14 @@
-//! Formats numbers, times and sentences for people. Sizes have about three digits, and `?` stands for an unknown value.
+//! Formats numbers, times and sentences for people. Sizes have about three digits.
 
 use jiff::tz::TimeZone;
 
-use crate::format::quantity::{count_text, percent_of, plural_text, short_list};
-use crate::terms::Timestamp;
+use crate::format::quantity::{count_text, short_list};
+use crate::terms::{Offset, Timestamp};
 
-/// The placeholder for an unknown number.
-pub(crate) const UNKNOWN: &str = "?";
+pub(crate) use crate::format::quantity::{duration_text as duration, percent_of as percent, plural_text as plural};
+
+/// The text for a value that could not be determined.
+pub(crate) const UNKNOWN: &str = "unknown";
 
 /// Returns `bytes` with a binary unit and about three digits: `823 B`, `31.2 GiB`.
 pub fn bytes(bytes: u64) -> String {
@@ -29,29 +31,14 @@ pub fn count(number: u64) -> String {
 }
 
 /// Returns an offset with a comma between thousands and its sign.
-pub(crate) fn offset(offset: crate::terms::Offset) -> String {
+pub(crate) fn offset(offset: Offset) -> String {
     let sign = if offset.0 < 0 { "-" } else { "" };
     format!("{sign}{}", count(offset.0.unsigned_abs()))
-}
-
-/// Returns the count followed by `one` or `many`: `1 log`, `12 logs`.
-pub(crate) fn plural(number: u64, one: &str, many: &str) -> String {
-    plural_text(number, one, many)
-}
-
-/// Returns a span of `seconds`, in its two largest units: `45 s`, `18 min`, `1 h 12 min`, `3 d 4 h`.
-pub(crate) fn duration(seconds: u64) -> String {
-    crate::plan::duration_text(seconds)
 }
 
 /// Returns a rate in bytes a second: `412 MiB/s`.
 pub(crate) fn rate(bytes_per_second: u64) -> String {
     format!("{}/s", bytes(bytes_per_second))
-}
-
-/// Returns `part` of `whole` in percent, rounded down so that 100 means all. Returns `None` if `whole` is 0.
-pub(crate) fn percent(part: u64, whole: u64) -> Option<u64> {
-    percent_of(part, whole)
 }
 
 /// Returns `part` of `whole` in units of `1 / steps`, rounded down.
@@ -90,7 +77,7 @@ pub(crate) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> Strin
 /// Returns the time of day in `zone`: `14:02:31`.
 pub(crate) fn clock(at: Timestamp, zone: &TimeZone) -> String {
     jiff::Timestamp::from_millisecond(at.0)
-        .map_or_else(|_| UNKNOWN.to_owned(), |at| at.to_zoned_datetime(zone.clone()).strftime("%H:%M:%S").to_string())
+        .map_or_else(|_| "?".to_owned(), |at| at.to_zoned_datetime(zone.clone()).strftime("%H:%M:%S").to_string())
 }
 
 /// A year of the Gregorian calendar in ms, on average.

@@ -14,11 +14,10 @@ use crate::present::text;
 use crate::terms::Timestamp;
 
 pub(crate) use crate::plan::volumes::NEARLY_FULL;
+pub(crate) use crate::present::text::UNKNOWN;
 
 /// From this usage on, in percent, a volume is drawn as a warning.
 pub(crate) const FILLING_UP: u64 = 80;
-
-pub(crate) const UNKNOWN: &str = "unknown";
 
 /// The result of a walk over the log dirs, which may still be under way.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -6,45 +6,12 @@ use std::path::{Path, PathBuf};
 use clap::{ColorChoice, Parser, Subcommand};
 
 use super::GlobalArgs;
-use crate::cli::command::accept_loss::AcceptLossArgs;
-use crate::cli::command::audit::AuditArgs;
-use crate::cli::command::balance::BalanceArgs;
-use crate::cli::command::cleanup::CleanupArgs;
-use crate::cli::command::completions::CompletionsArgs;
-use crate::cli::command::cordon::CordonArgs;
-use crate::cli::command::delete_records::DeleteRecordsArgs;
-use crate::cli::command::demo::DemoArgs;
-use crate::cli::command::dump::DumpArgs;
-use crate::cli::command::elect::ElectArgs;
-use crate::cli::command::evacuate::EvacuateArgs;
-use crate::cli::command::explain::ExplainArgs;
-use crate::cli::command::export::ExportArgs;
-use crate::cli::command::groups::GroupsArgs;
-use crate::cli::command::job::JobArgs;
-use crate::cli::command::jobs::JobsArgs;
-use crate::cli::command::metadata::MetadataArgs;
-use crate::cli::command::mirror::args::MirrorArgs;
-use crate::cli::command::move_replica::MoveArgs;
-use crate::cli::command::preflight::PreflightArgs;
-use crate::cli::command::prescan::PrescanArgs;
-use crate::cli::command::quarantine::QuarantineCommand;
-use crate::cli::command::quota::QuotaArgs;
-use crate::cli::command::recover::RecoverArgs;
-use crate::cli::command::replay::ReplayArgs;
-use crate::cli::command::replicas::ReplicasArgs;
-use crate::cli::command::rescue_pod::RescuePodArgs;
-use crate::cli::command::retention::RetentionArgs;
-use crate::cli::command::salvage::SalvageArgs;
-use crate::cli::command::scan::ScanArgs;
-use crate::cli::command::segments::SegmentsArgs;
-use crate::cli::command::status::StatusArgs;
-use crate::cli::command::stop::StopArgs;
-use crate::cli::command::transactions::TransactionsArgs;
-use crate::cli::command::truncate::TruncateArgs;
-use crate::cli::command::undo::UndoArgs;
-use crate::cli::command::verify::VerifyArgs;
-use crate::cli::command::volumes::VolumesArgs;
-use crate::cli::command::watch::WatchArgs;
+use crate::cli::command::{
+    accept_loss, audit, balance, cleanup, completions, cordon, delete_records, demo, dump, elect, evacuate, explain,
+    export, groups, job, jobs, metadata, mirror, move_replica, preflight, prescan, quarantine, quota, recover, replay,
+    replicas, rescue_pod, retention, salvage, scan, segments, status, stop, transactions, truncate, undo, verify,
+    volumes, watch,
+};
 use crate::cli::output::{Colored, Console, HeartbeatMode, Options, terminal_columns};
 use crate::settings::{SYSTEM_FILE, SettingFlags, Settings};
 use crate::terms::TopicPartition;
@@ -53,87 +20,87 @@ use crate::terms::TopicPartition;
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum Command {
     /// Try the dashboard on sample data from real brokers
-    Demo(DemoArgs),
+    Demo(demo::DemoArgs),
     /// Check the batches, checksums and indexes of every partition
-    Scan(ScanArgs),
+    Scan(scan::ScanArgs),
     /// Check every batch and index entry; can resume and fix indexes
-    Verify(VerifyArgs),
+    Verify(verify::VerifyArgs),
     /// Recover the partitions of a stopped broker after a crash
-    Recover(RecoverArgs),
+    Recover(recover::RecoverArgs),
     /// Check whether it is safe to start or stop the broker
-    Preflight(PreflightArgs),
+    Preflight(preflight::PreflightArgs),
     /// Keep scanning a running broker, so that recovery takes seconds
-    Prescan(PrescanArgs),
+    Prescan(prescan::PrescanArgs),
     /// Delete a partition's newest records on a stopped broker
-    Truncate(TruncateArgs),
+    Truncate(truncate::TruncateArgs),
     /// Check, show, repair or rebuild the KRaft metadata log
-    Metadata(MetadataArgs),
+    Metadata(metadata::MetadataArgs),
     /// Repair a corrupt partition, losing only the damaged bytes
-    Salvage(SalvageArgs),
+    Salvage(salvage::SalvageArgs),
     /// Show which segments retention will delete, when and why
-    Segments(SegmentsArgs),
+    Segments(segments::SegmentsArgs),
     /// Decode a segment, index, snapshot or checkpoint file
-    Dump(DumpArgs),
+    Dump(dump::DumpArgs),
     /// Print a topic's records as JSON lines, also past damage
-    Export(ExportArgs),
+    Export(export::ExportArgs),
     /// Print a Kubernetes pod that mounts a broker's volumes
-    RescuePod(RescuePodArgs),
+    RescuePod(rescue_pod::RescuePodArgs),
     /// Show the state of the broker and its log dirs
-    Status(StatusArgs),
+    Status(status::StatusArgs),
     /// Show what fills each log dir's volume and when it will be full
-    Volumes(VolumesArgs),
+    Volumes(volumes::VolumesArgs),
     /// Show which replicas lag, by how much and why
-    Replicas(ReplicasArgs),
+    Replicas(replicas::ReplicasArgs),
     /// Delete stale files or old segments, the safest first
-    Cleanup(CleanupArgs),
+    Cleanup(cleanup::CleanupArgs),
     /// Show, change or restore a topic's retention
-    Retention(RetentionArgs),
+    Retention(retention::RetentionArgs),
     /// Delete the oldest records of partitions or topics
-    DeleteRecords(DeleteRecordsArgs),
+    DeleteRecords(delete_records::DeleteRecordsArgs),
     /// Limit how fast producers can write
-    Quota(QuotaArgs),
+    Quota(quota::QuotaArgs),
     /// Move a replica to another log dir of the same broker
-    Move(MoveArgs),
+    Move(move_replica::MoveArgs),
     /// Even out the log dirs of a broker with the fewest moves
-    Balance(BalanceArgs),
+    Balance(balance::BalanceArgs),
     /// Find hanging transactions, or abort one
-    Transactions(TransactionsArgs),
+    Transactions(transactions::TransactionsArgs),
     /// Keep new replicas out of a log dir (Kafka 4.3 and later)
-    Cordon(CordonArgs),
+    Cordon(cordon::CordonArgs),
     /// Follow a broker's startup until it is up or has failed
-    Watch(WatchArgs),
+    Watch(watch::WatchArgs),
     /// Play a recording of the dashboard or of watch
-    Replay(ReplayArgs),
+    Replay(replay::ReplayArgs),
     /// Undo an applied plan from its backup in the quarantine
-    Undo(UndoArgs),
+    Undo(undo::UndoArgs),
     /// List or delete backups, or save deleted records
     #[command(subcommand)]
-    Quarantine(QuarantineCommand),
+    Quarantine(quarantine::QuarantineCommand),
     /// Inspect flows, translate offsets and fail over consumer groups
-    Mirror(MirrorArgs),
+    Mirror(mirror::args::MirrorArgs),
     /// Show who applied, undid or purged what
-    Audit(AuditArgs),
+    Audit(audit::AuditArgs),
     /// List running and finished jobs
-    Jobs(JobsArgs),
+    Jobs(jobs::JobsArgs),
     /// Stop a job after its current step
-    Stop(StopArgs),
+    Stop(stop::StopArgs),
     /// Print a shell completion script
-    Completions(CompletionsArgs),
+    Completions(completions::CompletionsArgs),
     /// Print the manual page in roff format
     Man,
     /// Runs a job from the state dir. Only krescue itself starts this.
     #[command(name = "__job", hide = true)]
-    Job(JobArgs),
+    Job(job::JobArgs),
     /// Accept the loss of records that are gone, to allow a start
-    AcceptLoss(AcceptLossArgs),
+    AcceptLoss(accept_loss::AcceptLossArgs),
     /// Copy the partitions of a failing disk to other disks
-    Evacuate(EvacuateArgs),
+    Evacuate(evacuate::EvacuateArgs),
     /// Make the best replica the leader of partitions that have none
-    Elect(ElectArgs),
+    Elect(elect::ElectArgs),
     /// Show consumer groups, or reset those that would skip records
-    Groups(GroupsArgs),
+    Groups(groups::GroupsArgs),
     /// Explain a verdict or the code of a finding, lint or error
-    Explain(ExplainArgs),
+    Explain(explain::ExplainArgs),
     // clap's `help` accepts only commands, so each help topic is a hidden command.
     #[command(hide = true)]
     Json,

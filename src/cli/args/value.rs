@@ -8,6 +8,7 @@ use crate::format::argument::{parse_duration_ms, parse_percent};
 use crate::host::names;
 use crate::ops::OpError;
 use crate::plan::OnLoss;
+use crate::present::offline::repair_options::{OPTIONS, option_name};
 use crate::present::offline::request::REST_BEST;
 use crate::terms::{CommandLine, TopicPartition};
 
@@ -78,16 +79,10 @@ pub(in crate::cli) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLo
     let (partition, name) = text
         .rsplit_once('=')
         .ok_or_else(|| "expected PARTITION=HOW, such as orders-7=cut-here, or rest=best".to_owned())?;
-    let repair = match name {
-        "like-kafka" => OnLoss::LikeKafka,
-        "cut-here" => OnLoss::CutHere,
-        "leave" => OnLoss::Leave,
-        "set-aside" => OnLoss::SetAside,
-        "salvage" => OnLoss::Salvage,
-        other => {
-            return Err(format!("unknown repair \"{other}\"; use salvage, set-aside, cut-here, like-kafka or leave"));
-        }
-    };
+    let repair = OPTIONS
+        .into_iter()
+        .find(|option| option_name(*option) == name)
+        .ok_or_else(|| format!("unknown repair \"{name}\"; use salvage, set-aside, cut-here, like-kafka or leave"))?;
     // The name may stand for a list of partitions in the state dir. The command expands it later.
     if names::parse_name(partition).is_some() {
         return Ok((TopicPartition::new(partition, 0), repair));

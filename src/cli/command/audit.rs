@@ -7,12 +7,12 @@ use jiff::tz::TimeZone;
 
 use crate::cli::args::value::{HashPrefix, parse_hash};
 use crate::cli::output::{self, heading, name_some, paragraph};
-use crate::cli::report::{JsonReport, MAX_NAMES, write_lines};
+use crate::cli::report::{JsonReport, write_lines};
 use crate::engine::{AuditAction, AuditRecord, read_audit_records};
 use crate::ops::{Context, Exit, OpError};
 use crate::present::account;
 use crate::present::audit::{action_text, group_heading, is_same_group, step_text};
-use crate::present::partition_text::partition_count;
+use crate::present::partition_text::{MAX_NAMES, partition_count};
 use crate::present::text::plural;
 
 pub(super) const HELP: &str = "\

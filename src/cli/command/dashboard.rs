@@ -24,27 +24,18 @@ pub(in crate::cli) fn has_terminal() -> bool {
 }
 
 /// Finds the broker and opens the dashboard on it.
-///
-/// # Errors
-///
-/// No broker is found, the theme is invalid, or there is no terminal.
-pub(in crate::cli) fn dashboard(
-    context: Context,
-    record: Option<PathBuf>,
-    note: Option<String>,
-) -> Result<Exit, OpError> {
-    let show = record.map_or(Show::Host, Show::AndRecord);
-    open(context, show, note, Start::default())
+pub(in crate::cli) fn show_host(context: Context, record: Option<PathBuf>) -> Result<Exit, OpError> {
+    open(context, record.map_or(Show::Host, Show::AndRecord), Start::default())
 }
 
 /// Opens the dashboard on its mirror pane; with `sources` it needs no broker on this host.
 pub(super) fn show_mirror(mut context: Context, sources: MirrorSources) -> Result<Exit, OpError> {
     context.mirror = sources;
-    open(context, Show::Mirror, None, Start::default())
+    open(context, Show::Mirror, Start::default())
 }
 
-/// Opens the dashboard at `start`. The `note` is logged as a warning.
-pub(super) fn open(context: Context, show: Show, note: Option<String>, start: Start) -> Result<Exit, OpError> {
+/// Opens the dashboard at `start`.
+pub(super) fn open(context: Context, show: Show, start: Start) -> Result<Exit, OpError> {
     let mut found = find_candidates(&context)?;
     // The mirror demo is about two clusters, and its broker's files only mark it as a demo.
     if context.whose == DataOrigin::Demo && !context.mirror.is_empty() {
@@ -55,8 +46,7 @@ pub(super) fn open(context: Context, show: Show, note: Option<String>, start: St
         only_candidate(found)?;
         return Ok(Exit::Usage);
     }
-    let SearchResult { candidates, mut notes } = found;
-    notes.extend(note);
+    let SearchResult { candidates, notes } = found;
     let opening = Opening {
         look: appearance(&context)?,
         notes,
@@ -76,16 +66,7 @@ pub(super) fn open(context: Context, show: Show, note: Option<String>, start: St
     Ok(Exit::Ok)
 }
 
-/// Shows a recording, `speed` times as fast as it happened; nothing can be done in it.
-///
-/// # Errors
-///
-/// There is no terminal.
-pub(in crate::cli) fn show_recording(recording: Recording, speed: u32, global: &GlobalArgs) -> Result<Exit, OpError> {
-    open_recording(recording, speed, Start::default(), global)
-}
-
-/// Does the same as [`show_recording`], beginning at `start`.
+/// Shows a recording from `start`, `speed` times as fast as it happened. Nothing can be changed in it.
 pub(super) fn open_recording(
     recording: Recording,
     speed: u32,

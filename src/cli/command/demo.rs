@@ -149,13 +149,12 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if scenario == Scenario::Boot {
         simulation::run(ServiceAction::Start)?;
     }
-    let exit = with_operator(folder.path(), || open(context, Show::Host, None, start))?;
+    let exit = with_operator(folder.path(), || open(context, Show::Host, start))?;
     drop(guard);
     if has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
         let kept = folder.keep();
-        let text = format!("a job is still running, so the demo's folder was kept: {}", kept.display());
-        let _ = writeln!(output::stderr(), "krescue: {text}");
+        output::note(format!("krescue: a job is still running, so the demo's folder was kept: {}", kept.display()));
     }
     Ok(exit)
 }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::cli::output::{self, Align, Table, command, dim, heading};
+use crate::cli::output::{self, command, dim, heading};
 use crate::ops::{Exit, OpError};
 use crate::present::explain as catalog;
 use crate::present::explain::{CatalogEntry, FixStep, Group};
@@ -83,11 +83,7 @@ fn unknown_code(code: &str) -> OpError {
 fn write_list(out: &mut dyn Write) -> io::Result<()> {
     for group in catalog::groups() {
         writeln!(out, "{}", heading(group.title))?;
-        let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-        for entry in &group.entries {
-            table.row(vec![entry.code.to_owned(), entry.title.clone()]);
-        }
-        table.write(out)?;
+        output::fields(out, group.entries.iter().map(|entry| (entry.code, entry.title.clone())))?;
         writeln!(out)?;
     }
     output::next_command(out, "", CommandLine::explain().code(Placeholder::Code).to_string())

@@ -10,7 +10,6 @@ use std::path::PathBuf;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::cli::args::GlobalArgs;
 use crate::cli::args::value::{HashPrefix, parse_hash, parse_time};
 use crate::cli::output;
 use crate::cli::report::ProgressReport;
@@ -23,7 +22,7 @@ use crate::ops::export::{ExportFrom, ExportSelection};
 use crate::ops::offline::location_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::present::text::{bytes, count, plural};
-use crate::settings::{SettingFlags, parse_rate};
+use crate::settings::parse_rate;
 use crate::terms::{CommandLine, GlobalOptions, Offset, Timestamp, TopicPartition};
 
 pub(in crate::cli) const HELP: &str = "\
@@ -105,21 +104,19 @@ fn parse_isolation(text: &str) -> Result<Isolation, String> {
 /// How many skipped ranges are listed as text without `--verbose`.
 const MAX_LISTED: u64 = 20;
 
-pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<Exit, OpError> {
-    let flags = SettingFlags { rate: args.rate, ..SettingFlags::default() };
-    let context = Context::read(global, flags)?;
+pub(in crate::cli) fn export(context: &Context, args: &ExportArgs) -> Result<Exit, OpError> {
     let filter = filter(args)?;
     let from = match (&args.from, &args.plan) {
         (Some(dir), _) => ExportFrom::Folder(dir),
         (None, Some(hash)) => ExportFrom::Plan(&hash.0),
         (None, None) => ExportFrom::Broker,
     };
-    let mut selection = ExportSelection::find(&context, &args.target, from, args.below_log_start)?;
+    let mut selection = ExportSelection::find(context, &args.target, from, args.below_log_start)?;
     for source in &mut selection.sources {
         source.keeps_ambiguous = args.keep_ambiguous;
     }
     let exit = if selection.may_lack_partitions { Exit::Findings } else { Exit::Ok };
-    let mut report = ExportReport::new(args.json, location_options(&context), exit);
+    let mut report = ExportReport::new(args.json, location_options(context), exit);
     for warning in &selection.warnings {
         report.warn(warning);
     }
@@ -293,7 +290,7 @@ impl ExportReport {
                 exit: self.exit.code(),
             });
         } else {
-            let _ = writeln!(output::stderr(), "{}", output::lines(self.summary()));
+            output::note(output::lines(self.summary()));
         }
         self.exit
     }

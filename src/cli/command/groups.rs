@@ -7,7 +7,6 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use super::replicas::write_omitted;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::output::{self, Align, Style, Table};
@@ -176,11 +175,8 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
             table.under(format!("  {reason}"));
         }
     }
-    if !rows.is_empty() {
-        writeln!(out)?;
-        table.write(out)?;
-    }
-    write_omitted(rows.len().saturating_sub(shown), out)
+    table.write_section(out)?;
+    output::omitted(out, rows.len().saturating_sub(shown))
 }
 
 /// One committed offset of one group, from `groups`.

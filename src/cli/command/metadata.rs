@@ -269,11 +269,7 @@ fn check(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpE
     };
     write_verdict(out, style, headline)?;
     writeln!(out)?;
-    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-    for (label, value) in check_rows(&node) {
-        table.row(vec![label.to_owned(), value]);
-    }
-    table.write(out)?;
+    output::fields(out, check_rows(&node))?;
     write_findings(out, &problems, Occasion::Startup, layout())?;
     write_provenance(out, &run)?;
     for (text, command) in interrupted.unwrap_or_default() {
@@ -566,17 +562,11 @@ fn write_backup_contents(out: &mut dyn Write, backup: &Backup) -> io::Result<()>
         records.end.epoch,
         backup.as_of().utc_text()
     );
-    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-    let mut row = |label: &str, value: String| table.row(vec![label.to_owned(), value]);
-    row("Cluster", origin.cluster_id.clone());
-    row("Source", source);
-    row("End", end);
-    row("Topics", text::count(records.image.topics().count() as u64));
-    for (label, count) in ACCESS_LABELS.into_iter().zip(access_counts(records)) {
-        row(label, text::count(count));
-    }
+    let mut rows = vec![("Cluster", origin.cluster_id.clone()), ("Source", source), ("End", end)];
+    rows.push(("Topics", text::count(records.image.topics().count() as u64)));
+    rows.extend(ACCESS_LABELS.into_iter().zip(access_counts(records).map(text::count)));
     writeln!(out)?;
-    table.write(out)
+    output::fields(out, rows)
 }
 
 /// Prints the line of a backup with the fields of `run`, and the summary.

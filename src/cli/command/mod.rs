@@ -8,7 +8,7 @@ pub(super) mod balance;
 pub(super) mod cleanup;
 pub(super) mod completions;
 pub(super) mod cordon;
-mod dashboard;
+pub(super) mod dashboard;
 pub(super) mod delete_records;
 pub(super) mod demo;
 pub(crate) mod dump;
@@ -19,7 +19,7 @@ pub(super) mod export;
 pub(super) mod groups;
 pub(super) mod job;
 pub(super) mod jobs;
-mod man;
+pub(super) mod man;
 pub(super) mod metadata;
 pub(super) mod mirror;
 pub(super) mod move_replica;
@@ -44,48 +44,6 @@ pub(super) mod verify;
 pub(super) mod volumes;
 pub(super) mod watch;
 
-pub(super) use accept_loss::accept_loss;
-pub(super) use audit::audit;
-pub(super) use balance::balance;
-pub(super) use cleanup::cleanup;
-pub(super) use completions::completions;
-pub(super) use cordon::cordon;
-pub(super) use dashboard::{dashboard, has_terminal};
-pub(super) use delete_records::delete_records;
-pub(super) use demo::demo;
-pub(super) use elect::elect;
-pub(super) use evacuate::evacuate;
-pub(super) use explain::explain;
-pub(super) use export::export;
-pub(super) use groups::groups;
-pub(super) use job::job;
-pub(super) use jobs::jobs;
-pub(super) use man::man;
-pub(super) use metadata::metadata;
-pub(super) use mirror::mirror;
-pub(super) use move_replica::move_replica;
-pub(super) use preflight::preflight;
-pub(super) use prescan::prescan;
-pub(super) use quarantine::quarantine;
-pub(super) use quota::quota;
-pub(super) use recover::recover;
-pub(super) use replay::replay;
-pub(super) use replicas::replicas;
-pub(super) use rescue_pod::rescue_pod;
-pub(super) use retention::retention;
-pub(super) use salvage::salvage;
-pub(super) use scan::scan;
-pub(super) use segments::segments;
-pub(super) use status::status;
-pub(super) use stop::stop;
-pub(super) use transactions::transactions;
-pub(super) use truncate::truncate;
-pub(super) use undo::undo;
-pub(super) use verify::verify;
-pub(super) use volumes::volumes;
-pub(super) use watch::watch;
-
-/// The help pages of the commands.
 pub(super) const HELP: &[&str] = &[
     accept_loss::HELP,
     audit::HELP,

@@ -22,7 +22,7 @@ use crate::cli::report::findings::{
     layout, verdict_style, worst_style, write_account, write_diagnoses, write_filled_volume, write_findings,
     write_last_stop, write_next_step, write_provenance, write_route, write_verdict,
 };
-use crate::cli::report::{JsonReport, Report as _, RunLine, Summary, SummaryAdvice};
+use crate::cli::report::{JsonReport, Report as _, Summary, SummaryAdvice};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::host::{Host, HostAccess, Network, SearchResult};
 use crate::log::Severity;
@@ -165,7 +165,9 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: CheckDepth, args: &Preflight
     let reading = depth.reading(host);
 
     let line = host.run_line(context, "preflight", reading);
-    write_json(run, Some(&line), &[])?;
+    if run.json {
+        JsonReport::new(run.out).run(&line)?;
+    }
     let mut printer = Printer { run, wants_step: !wants_plan(args), early_step: None, start_risk: None };
     let CheckedHost { report, by_rules, proposal, .. } = check(host, depth, &mut printer)?;
     if !run.json {
@@ -224,7 +226,7 @@ impl CheckObserver for Printer<'_, '_> {
             && outlasts(&handle, EARLY_STEP_DELAY)
         {
             // Like the progress, it is no part of the result, and a closed stderr must not end the scan.
-            let _ = writeln!(crate::cli::output::stderr(), "{}", risk.text());
+            crate::cli::output::note(risk.text());
         }
         self.follow(handle)
     }
@@ -233,7 +235,7 @@ impl CheckObserver for Printer<'_, '_> {
         let report = &partial.report;
         self.start_risk = report.start_risk;
         match (report.stage, &partial.proposal) {
-            (Stage::Rules, None) => write_json(self.run, None, &report.problems)?,
+            (Stage::Rules, None) => write_json(self.run, &report.problems)?,
             (Stage::Rules, Some(proposal)) => self.early_step = early_step(report, &proposal.shown),
             _ => write_report(self.run, partial)?,
         }
@@ -245,7 +247,7 @@ impl CheckObserver for Printer<'_, '_> {
 
     fn on_late(&mut self, problems: &[Problem]) -> Result<(), OpError> {
         if self.run.json {
-            return write_json(self.run, None, problems);
+            return write_json(self.run, problems);
         }
         Ok(write_findings(self.run.out, problems, Occasion::Startup, layout())?)
     }
@@ -298,7 +300,7 @@ fn write_report(run: &mut PlanRun<'_>, checked: &CheckedHost) -> Result<(), OpEr
         run.note(&printable(&headline))?;
 
         listed.retain(|problem| problem.kind == ProblemKind::Log || !checked.by_rules.contains(problem));
-        return write_json(run, None, &listed);
+        return write_json(run, &listed);
     }
     listed.extend_from_slice(&report.skipped);
     match report.notable_health() {
@@ -330,7 +332,8 @@ fn write_checked(
     let line = host.run_line(run.context, "preflight", Reading::Structure);
     let exit = exit_of(problems);
     if run.json {
-        write_json(run, Some(&line), problems)?;
+        JsonReport::new(run.out).run(&line)?;
+        write_json(run, problems)?;
         run.note(&printable(headline))?;
         JsonReport::new(run.out).end_with_headline(exit, headline)?;
     } else {
@@ -348,16 +351,10 @@ fn write_checked(
     Ok(exit)
 }
 
-/// With `--json`, prints the lines as soon as they are known.
-fn write_json(run: &mut PlanRun<'_>, line: Option<&RunLine>, problems: &[Problem]) -> Result<(), OpError> {
+/// With `--json`, prints the problems as soon as they are known.
+fn write_json(run: &mut PlanRun<'_>, problems: &[Problem]) -> Result<(), OpError> {
     if run.json {
-        let mut report = JsonReport::new(run.out);
-        if let Some(line) = line {
-            report.run(line)?;
-        }
-        for problem in problems {
-            report.problem(problem)?;
-        }
+        problems.iter().try_for_each(|problem| JsonReport::new(run.out).problem(problem))?;
     }
     Ok(())
 }

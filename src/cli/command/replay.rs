@@ -8,6 +8,7 @@ use clap::Args as ClapArgs;
 use crate::cli::args::GlobalArgs;
 use crate::cli::output;
 use crate::cli::report::startup::{StartupText, labelled};
+use crate::dashboard::run::Start;
 use crate::observe::cluster::HiddenTopics;
 use crate::ops::recording::Recording;
 use crate::ops::startup::follow::Update;
@@ -39,7 +40,7 @@ pub(crate) struct ReplayArgs {
 pub(in crate::cli) fn replay(args: &ReplayArgs, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let recording = Recording::open(&args.file)?;
     if super::dashboard::has_terminal() {
-        return super::dashboard::show_recording(recording, args.speed, global);
+        return super::dashboard::open_recording(recording, args.speed, Start::default(), global);
     }
     print(&recording, out)?;
     Ok(Exit::Ok)

@@ -30,6 +30,7 @@ use crate::ops::diagnosis::cause_in_sample;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, TruncationCause};
 use crate::present::next_step::NextFields;
+use crate::present::partition_text::MAX_NAMES;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::{self, ReplicaReport, ReplicaTotals, UNKNOWN, ids, state_text};
 use crate::present::text::{count, duration, offset, plural, recent_age, sentence};
@@ -107,9 +108,6 @@ const MAX_ROWS: usize = 30;
 
 /// The number of causes that are listed without `--all` or `--verbose`.
 const MAX_CAUSES: usize = 12;
-
-/// The number of partitions that are named for one cause.
-const MAX_NAMES: usize = 3;
 
 /// The number of partitions in the table from the metadata log without `--all` or `--verbose`.
 const MAX_STORED_ROWS: usize = 20;
@@ -250,16 +248,10 @@ fn write_verdict(report: &ReplicaReport, out: &mut dyn Write) -> io::Result<()> 
         output::paragraph(out, 0, &problem.text)?;
     }
     let forecasts = report.rows.iter().filter_map(|row| report.forecast(row));
-    match replicas::truncation_summary(forecasts) {
-        Some(text) => output::paragraph(out, 0, text),
-        None => Ok(()),
-    }
+    replicas::truncation_summary(forecasts).map_or(Ok(()), |text| output::paragraph(out, 0, text))
 }
 
 fn write_table(rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::Result<()> {
-    if rows.is_empty() {
-        return Ok(());
-    }
     let shown = rows.get(..limit).unwrap_or(rows);
     let mut columns = COLUMNS.to_vec();
     columns.retain(|(_, _, cell)| {
@@ -271,9 +263,8 @@ fn write_table(rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::R
     for row in shown {
         table.row(columns.iter().map(|(_, _, cell)| cell(row)).collect());
     }
-    writeln!(out)?;
-    table.write(out)?;
-    write_omitted(rows.len().saturating_sub(limit), out)
+    table.write_section(out)?;
+    output::omitted(out, rows.len().saturating_sub(limit))
 }
 
 /// Writes each cause once for each broker, with the partitions that it affects. A remedy is written only once.
@@ -296,15 +287,7 @@ fn write_causes(report: &ReplicaReport, rows: &[&ReplicaRow], limit: usize, out:
             output::hanging(out, "  Fix: ", remedy)?;
         }
     }
-    write_omitted(groups.len().saturating_sub(limit), out)
-}
-
-pub(super) fn write_omitted(omitted: usize, out: &mut dyn Write) -> io::Result<()> {
-    if omitted == 0 {
-        return Ok(());
-    }
-    let text = format!("{} more. Show them with --verbose.", count(omitted as u64));
-    writeln!(out, "{}", output::dim(text))
+    output::omitted(out, groups.len().saturating_sub(limit))
 }
 
 /// Writes the controller quorum if a voter is missing, and otherwise only with `--verbose`.
@@ -372,8 +355,7 @@ fn write_stored(mut facts: ClusterFacts, args: &ReplicasArgs, out: &mut dyn Writ
     for row in partitions.iter().take(shown) {
         table.row(vec![row.partition.to_string(), ids(row.leader.as_slice()), ids(&row.isr), ids(&row.replicas)]);
     }
-    writeln!(out)?;
-    table.write(out)?;
+    table.write_section(out)?;
     if partitions.len() > shown {
         let text = format!("{} more. Show them with --all.", count((partitions.len() - shown) as u64));
         writeln!(out, "{}", output::dim(text))?;

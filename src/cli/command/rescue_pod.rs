@@ -111,7 +111,7 @@ pub(in crate::cli) fn rescue_pod(
         writeln!(out, "{line}")?;
     }
     if !io::stdout().is_terminal() {
-        let _ = writeln!(output::stderr(), "{}", output::lines(&instructions));
+        output::note(output::lines(&instructions));
     }
     Ok(rescue.exit())
 }

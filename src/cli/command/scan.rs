@@ -12,9 +12,7 @@ use crate::cli::report::findings::{
     layout, worst_style, write_findings, write_log_dirs, write_next, write_next_step, write_provenance,
     write_repair_options, write_verdict,
 };
-use crate::cli::report::{
-    JsonLine, JsonReport, PartitionContents, PartitionPlanState, Parts, Report, RunLine, Summary,
-};
+use crate::cli::report::{JsonLine, JsonReport, PartitionContents, Report, RunLine, Summary};
 use crate::engine::Reading;
 use crate::host::Host;
 use crate::ops::next_step::Advisor;
@@ -98,11 +96,11 @@ fn write_json(out: &mut dyn Write, host: &Host, plan: &RecoveryPlan) -> Result<(
     for (dir, finding) in host.findings() {
         report.finding(dir.as_deref(), None, &finding)?;
     }
-    report.log_dirs(plan, Parts::All(PartitionContents::Segments), &|_, _| PartitionPlanState::Planned)?;
+    report.plan(plan, PartitionContents::Segments)?;
     let summary = Summary { exit: exit(host, plan), ..Summary::empty() };
-    report.summary(plan, &summary)?;
+    report.end_with_plan(plan, &summary)?;
     if let Some(danger) = start_warning(plan, &host.holders()) {
-        report.note(&danger)?;
+        output::note(danger);
     }
     Ok(())
 }
@@ -136,7 +134,7 @@ fn write_text(
     write_provenance(out, run)?;
     if danger.is_some() {
         let request = RecoverRequest { partitions: args.partition.clone(), ..RecoverRequest::default() };
-        let mut progress = ScanProgress(|_| Ok(()));
+        let mut progress = ScanProgress;
         let scan = Some(Arc::new(plan.clone()));
         let mut advisor = Advisor::new(context, host, scan, &mut progress);
         if let Some(next) = advisor.repair(request) {

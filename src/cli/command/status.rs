@@ -147,11 +147,7 @@ fn write_controller(out: &mut dyn Write, sample: &ControllerSample) -> io::Resul
         return Ok(());
     };
     writeln!(out, "\nMetadata log")?;
-    let mut facts = Table::without_headings(&[Align::Left, Align::Left]).indented(2);
-    for (label, value) in log_rows(log, sample.at) {
-        facts.row(vec![label.to_owned(), value]);
-    }
-    facts.write(out)
+    output::fields(out, log_rows(log, sample.at))
 }
 
 /// Prints the jobs and the changes to running clusters that are not finished.
@@ -218,14 +214,11 @@ fn write_differing_replicas(cluster: &ColdStartPlan, out: &mut dyn Write) -> io:
     }
     writeln!(out, "\n{}", output::heading("Replicas that differ"))?;
     let max = if output::verbose() { usize::MAX } else { MAX_DIFFERING_PARTITIONS };
-    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-    for newest in differing.by_ref().take(max) {
-        table.row(vec![
-            printable(&format!("{}-{}", newest.topic, newest.partition)),
-            output::lines(cold_start::replica_lines(newest)),
-        ]);
-    }
-    table.write(out)?;
+    let rows = differing.by_ref().take(max).map(|newest| {
+        let name = printable(&format!("{}-{}", newest.topic, newest.partition));
+        (name, output::lines(cold_start::replica_lines(newest)))
+    });
+    output::fields(out, rows)?;
     let hidden = differing.count() as u64;
     if hidden > 0 {
         let more = plural(hidden, "more partition is", "more partitions are");

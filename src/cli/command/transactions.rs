@@ -5,7 +5,6 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use super::replicas::write_omitted;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_partition, parse_topic};
@@ -18,6 +17,7 @@ use crate::ops::cluster::transactions::inspect_transactions;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, abort_command};
+use crate::present::partition_text::MAX_NAMES;
 use crate::present::text::{offset, sentence};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState, idle_time};
 use crate::terms::{Offset, TopicPartition, broker_login};
@@ -81,8 +81,6 @@ pub(in crate::cli) fn transactions(
 
 /// The number of transactions in the table without `--verbose`.
 const MAX_ROWS: usize = 30;
-/// The number of partitions that are named for one reason.
-const MAX_NAMES: usize = 3;
 const NEEDED_RIGHTS: &str =
     "Name the topics to check, or pass --command-config FILE with Describe on the cluster and on all topics.";
 
@@ -188,11 +186,8 @@ pub(crate) fn write_text(out: &mut dyn Write, context: &Context, report: &Transa
             table.under(format!("  {}", sentence(&row.reason)));
         }
     }
-    if !shown.is_empty() {
-        writeln!(out)?;
-        table.write(out)?;
-    }
-    write_omitted(report.rows.len() - shown.len(), out)?;
+    table.write_section(out)?;
+    output::omitted(out, report.rows.len() - shown.len())?;
     for text in unchecked(report) {
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }

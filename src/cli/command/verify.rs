@@ -12,7 +12,7 @@ use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_partition, parse_topic_or_partition};
 use crate::cli::output::{self, Style};
 use crate::cli::plan_run::PlanRun;
-use crate::cli::planning::{CheckProgressObserver, follow};
+use crate::cli::planning::{ScanProgress, follow};
 use crate::cli::report::findings::{
     headline, layout, worst_style, write_findings, write_next_step, write_provenance, write_verdict,
 };
@@ -229,7 +229,7 @@ fn next_step(
     if of_broker.arguments().is_some() {
         return of_broker;
     }
-    let mut progress = CheckProgressObserver::Step;
+    let mut progress = ScanProgress;
     let mut advisor = Advisor::new(context, host, None, &mut progress);
     // The preflight check may advise a start, because Kafka does not read the damage below the recovery point.
     if matches!(of_broker.kind, StepKind::Start(_))
@@ -248,13 +248,13 @@ fn next_step(
 fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {
     let mut report = JsonReport::new(out);
     for (dir, finding) in &result.unread_dirs {
-        report.dir_finding(dir, finding)?;
+        report.finding(Some(dir), None, finding)?;
     }
     for log in &result.logs {
         write_json_log(&mut report, log)?;
     }
     for note in std::iter::once(result.headline()).chain(result.notes()) {
-        report.note(&note)?;
+        output::note(note);
     }
     Ok(())
 }
@@ -276,7 +276,7 @@ fn write_json_log(report: &mut JsonReport<'_>, log: &VerifiedLog) -> Result<(), 
         },
     )?;
     for finding in &log.findings {
-        report.log_finding(&log.log_dir, &log.dir_name, finding)?;
+        report.finding(Some(&log.log_dir), Some(&log.dir_name), finding)?;
     }
     Ok(())
 }

@@ -14,7 +14,7 @@ use serde::Serialize;
 use crate::cli::args::value::parse_whole_percent;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::findings::write_next_step;
-use crate::cli::report::{JsonLine, JsonReport, Report, StartupFindingLine, Summary, SummaryAdvice, TextReport};
+use crate::cli::report::{JsonReport, Report, Summary, SummaryAdvice, TextReport};
 use crate::engine::Reading;
 use crate::host::{Host, HostAccess, has_problems};
 use crate::log::{Finding, Severity, UsageKind};
@@ -130,16 +130,8 @@ fn cluster_volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -
             json.line_of("broker_volume", &line)?;
         }
         for (broker, cause) in &cluster.unanswered {
-            json.line(&JsonLine::BootFinding(StartupFindingLine {
-                base_offset: None,
-                code: "cluster_not_asked",
-                severity: Severity::Warning,
-                dir: None,
-                partition: None,
-                lost_bytes: None,
-                text: &format!("the log dirs of broker {broker} are unknown: {cause}"),
-                next: &CommandLine::replicas().to_string(),
-            }))?;
+            let text = format!("the log dirs of broker {broker} are unknown: {cause}");
+            json.broker_finding("cluster_not_asked", Severity::Warning, &text, &CommandLine::replicas().to_string())?;
         }
         json.end(&Summary { exit, ..Summary::empty() })?;
         return Ok(exit);

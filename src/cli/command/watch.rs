@@ -82,14 +82,14 @@ pub(in crate::cli) fn watch(
             );
         }
         if args.json {
-            json.update(out, update)?;
+            json.update(&mut JsonReport::new(out), update)?;
         } else {
             text.update(out, update)?;
         }
         Ok(out.flush()?)
     })?;
     if args.json {
-        write_outcome_json(out, &outcome, exit)?;
+        write_outcome_json(&mut JsonReport::new(out), &outcome, exit)?;
     } else {
         write_outcome_text(out, &outcome, exit)?;
     }
@@ -142,7 +142,7 @@ struct StartupJson {
 }
 
 impl StartupJson {
-    fn update(&mut self, out: &mut dyn Write, update: Update<'_>) -> io::Result<()> {
+    fn update(&mut self, json: &mut JsonReport<'_>, update: Update<'_>) -> io::Result<()> {
         match update {
             Update::Polled(report) => {
                 if report.history.is_some() {
@@ -150,7 +150,7 @@ impl StartupJson {
                 }
                 for trouble in &report.troubles {
                     let event = TroubleText::of(trouble);
-                    JsonReport::new(out).line(&JsonLine::BootFinding(problem_line(trouble, &event)))?;
+                    json.line(&JsonLine::BootFinding(problem_line(trouble, &event)))?;
                 }
                 Ok(())
             }
@@ -159,11 +159,11 @@ impl StartupJson {
                 let forecast = history.map(|history| forecast_report(report, history, self.reads));
                 let mut line = startup_line(report, history, forecast.unwrap_or_default());
                 line.advice = self.step.clone().or(line.advice);
-                JsonReport::new(out).line_of("progress", &line)
+                json.line_of("progress", &line)
             }
             Update::LastStop(stop) => {
                 let severity = stop.problem.as_ref().map_or(Severity::Routine, |problem| problem.finding.severity);
-                write_finding(out, "last_stop", severity, &stop.text, stop.next.as_deref().unwrap_or_default())
+                json.broker_finding("last_stop", severity, &stop.text, stop.next.as_deref().unwrap_or_default())
             }
             Update::OfflineReads(bytes) => {
                 self.reads.bytes = bytes;
@@ -172,46 +172,26 @@ impl StartupJson {
             Update::Verdict { text, step } => {
                 self.step = step.map(str::to_owned);
                 let severity = if step.is_some() { Severity::Fatal } else { Severity::Routine };
-                write_finding(out, "startup_verdict", severity, text, step.unwrap_or("Wait."))
+                json.broker_finding("startup_verdict", severity, text, step.unwrap_or("Wait."))
             }
             Update::WaitingForProcess | Update::WaitingForLog | Update::UnknownLayout | Update::WithoutLog(_) => Ok(()),
         }
     }
 }
 
-/// Prints a finding about the whole broker.
-fn write_finding(
-    out: &mut dyn Write,
-    code: &'static str,
-    severity: Severity,
-    text: &str,
-    next: &str,
-) -> io::Result<()> {
-    JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
-        code,
-        severity,
-        dir: None,
-        partition: None,
-        base_offset: None,
-        lost_bytes: None,
-        text,
-        next,
-    }))
-}
-
 /// Prints the problems that block the next startup, and the summary.
-fn write_outcome_json(out: &mut dyn Write, outcome: &StartupOutcome, exit: Exit) -> io::Result<()> {
+fn write_outcome_json(json: &mut JsonReport<'_>, outcome: &StartupOutcome, exit: Exit) -> io::Result<()> {
     for problem in &outcome.problems {
-        JsonReport::new(out).problem(problem)?;
+        json.problem(problem)?;
     }
     for found in &outcome.diagnoses {
         let severity = if found.harm == Harm::Note { Severity::Routine } else { Severity::Warning };
-        write_finding(out, found.code, severity, &found.reason, &found.step_text())?;
+        json.broker_finding(found.code, severity, &found.reason, &found.step_text())?;
     }
     let step = outcome.step();
     let mut parts = vec![outcome.headline()];
     parts.extend(outcome.caveats());
-    JsonReport::new(out).line_of(
+    json.line_of(
         "summary",
         &StartupEndLine {
             at: time(clock::now()),

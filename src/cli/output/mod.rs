@@ -17,13 +17,13 @@ pub(super) use escape::TextWriter;
 pub(crate) use escape::lines;
 pub(super) use fold::FoldingWriter;
 pub(crate) use fold::{Foldable, flush_keeping, group_by, name_some};
-pub(crate) use paragraph::{detail, hanging, next, next_command, paragraph, width};
+pub(crate) use paragraph::{detail, hanging, next, next_command, omitted, paragraph, width};
 pub(super) use status_line::HeartbeatMode;
 pub(super) use stderr::{Console, start_logging};
-pub(crate) use stderr::{stderr, warn};
+pub(crate) use stderr::{note, stderr, warn};
 pub(super) use style::{Colored, Options, configure};
 pub(crate) use style::{
     Style, bar, command, danger, dim, good, has_color, heading, terminal_columns, usage_bar, verbose, warning,
 };
-pub(crate) use table::{Align, Table};
+pub(crate) use table::{Align, Table, fields};
 pub(super) use writers::{AsciiWriter, IgnoreBrokenPipe, write_json_line};

@@ -10,6 +10,7 @@ use unicode_width::UnicodeWidthStr as _;
 use super::escape::{escape, line_break};
 use super::style::{command, dim, heading, options, verbose};
 use super::writers::to_ascii;
+use crate::present::text::count;
 
 /// Longer lines are hard to read, however wide the terminal is.
 const MAX_COLUMNS: usize = 120;
@@ -105,6 +106,14 @@ pub(crate) fn detail(out: &mut dyn Write, text: impl Display) -> io::Result<()> 
         paragraph(out, 0, dim(text))?;
     }
     Ok(())
+}
+
+/// Writes how many rows a list has left out, if any.
+pub(crate) fn omitted(out: &mut dyn Write, rows: usize) -> io::Result<()> {
+    if rows == 0 {
+        return Ok(());
+    }
+    writeln!(out, "{}", dim(format!("{} more. Show them with --verbose.", count(rows as u64))))
 }
 
 /// Writes `Next: ` and a sentence.

@@ -33,6 +33,11 @@ pub(crate) fn stderr() -> Box<dyn Write> {
     if options.ascii { Box::new(TextWriter(AsciiWriter(stream))) } else { Box::new(TextWriter(stream)) }
 }
 
+/// Writes a line for people to standard error. A failure to write is ignored.
+pub(crate) fn note(text: impl Display) {
+    let _ = writeln!(stderr(), "{text}");
+}
+
 /// Writes `warning: ` and `text` to standard error. A failure to write is ignored.
 pub(crate) fn warn(text: impl Display) {
     let _ = writeln!(stderr(), "{} {text}", warning("warning:"));

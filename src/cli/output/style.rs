@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use anstyle::AnsiColor;
 
 use super::escape::own;
-use crate::present::text::percent;
+use crate::present::text::{percent, scaled};
 use crate::present::volumes::{FILLING_UP, NEARLY_FULL};
 
 /// The width of a usage bar in columns, without its percentage.
@@ -142,10 +142,7 @@ pub(crate) fn command<T: Display>(text: T) -> Styled<T> {
 
 /// Returns a bar of `cells` columns, such as `███░░░`. It is full only when `part` has reached `whole`.
 pub(crate) fn bar(part: u64, whole: u64, cells: usize) -> String {
-    let filled = (u128::from(part.min(whole)) * cells as u128)
-        .checked_div(u128::from(whole))
-        .and_then(|filled| usize::try_from(filled).ok())
-        .unwrap_or(0);
+    let filled = scaled(part, whole, cells);
     "█".repeat(filled) + &"░".repeat(cells.saturating_sub(filled))
 }
 

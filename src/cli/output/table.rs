@@ -84,6 +84,14 @@ impl Table {
         Ok(())
     }
 
+    /// Writes an empty line and the table, or nothing if it has no rows.
+    pub(crate) fn write_section(&self, out: &mut dyn Write) -> io::Result<()> {
+        if !self.rows.is_empty() {
+            writeln!(out)?;
+        }
+        self.write(out)
+    }
+
     fn lines(&self, columns: Option<usize>) -> Vec<String> {
         if self.rows.is_empty() {
             return Vec::new();
@@ -124,6 +132,18 @@ impl Table {
         }
         vec![line.trim_end().to_owned()]
     }
+}
+
+/// Writes labels and their values as an indented table.
+pub(crate) fn fields(
+    out: &mut dyn Write,
+    rows: impl IntoIterator<Item = (impl Into<String>, String)>,
+) -> io::Result<()> {
+    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
+    for (label, value) in rows {
+        table.row(vec![label.into(), value]);
+    }
+    table.write(out)
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 //! The job is a separate process. It needs a `Token`, the proof that the plan has passed all precondition checks.
 
 use std::collections::HashMap;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -69,7 +68,7 @@ pub(in crate::cli) fn apply(
         for event in tail.events {
             began |= event.event == "step";
             if let Some(text) = event.text {
-                let _ = writeln!(output::stderr(), "krescue: {text}");
+                output::note(format!("krescue: {text}"));
             }
             if let (Some(log_dir), Some(name), Some(state)) = (event.log_dir, event.dir_name, event.state) {
                 logs.entry(log_dir).or_default().insert(name, state);
@@ -81,7 +80,7 @@ pub(in crate::cli) fn apply(
         if signal.was_received() && !is_stopping {
             is_stopping = true;
             handle.request_stop()?;
-            let _ = writeln!(output::stderr(), "krescue: job {job} will stop after its current step");
+            output::note(format!("krescue: job {job} will stop after its current step"));
         }
         if let Some(counters) = &tail.progress
             && let Some(line) = progress.tick(counters)

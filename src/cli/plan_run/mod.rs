@@ -24,8 +24,8 @@ use super::planning::{ScanProgress, follow};
 use super::report::balance::{end_without_moves, write_balance};
 use super::report::findings::{write_next_step, write_repair_options};
 use super::report::{
-    JsonLine, JsonReport, PartitionContents, PartitionPlanState, Parts, ProgressLine, Report, Summary, SummaryAdvice,
-    TextReport,
+    JsonLine, JsonReport, PartitionContents, PartitionPlanState, ProgressLine, Report, Summary, SummaryAdvice,
+    TextReport, write_plan,
 };
 use crate::check::verdict::StartVerdict;
 use crate::disk::release_free_memory;
@@ -48,7 +48,7 @@ use crate::ops::{Context, Exit, OpError};
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
 use crate::plan::saved_scan::SavedScanUse;
-use crate::plan::{PlanKind, RecoveryPlan};
+use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::offline::effect::salvage_loses_records;
 use crate::present::offline::has_work;
@@ -175,7 +175,7 @@ impl<'a> PlanRun<'a> {
             hash: &stored.hash,
             loss: &PlanStore::new(&context.state_dir()?.value).loss_of(&stored),
         };
-        if let Err(error) = check_best(context, &self.request, &stored, &mut ScanProgress(|_| Ok(()))) {
+        if let Err(error) = check_best(context, &self.request, &stored, &mut ScanProgress) {
             return self.refuse(shown.host, None, error.into()).map(Some);
         }
         self.print_run(shown.host, shown.plan)?;
@@ -228,7 +228,7 @@ impl<'a> PlanRun<'a> {
                 return self.apply(shown, stored);
             }
             PreparedPlan::Stored(_) if self.answers.apply => {
-                self.report().log_dirs(plan, Parts::Partitions, &|_, log| PartitionPlanState::without_job(log))?;
+                self.print_states(plan, |_, log| PartitionPlanState::without_job(log))?;
                 exit_without_job(host, plan)
             }
             _ => exit_of_shown(host, plan),
@@ -288,7 +288,7 @@ impl<'a> PlanRun<'a> {
         let decided = recovery.decisions.iter().filter(|(partition, _)| !is_applied && !is_open(partition));
         let base = RecoverRequest { decisions: decided.cloned().collect(), ..recovery.clone() };
         let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
-        let mut progress = ScanProgress(|_| Ok(()));
+        let mut progress = ScanProgress;
         let mut advisor = Advisor::new(self.context, shown.host, scan, &mut progress);
         let next = advisor.repair(base).map_or(NextStep::NOTHING, |proposal| proposal.shown);
         self.print_skipped(&shown.host.plan_ledger.measured(shown.plan))?;
@@ -310,7 +310,7 @@ impl<'a> PlanRun<'a> {
         if let Some(step) = &self.live_step {
             return step.clone();
         }
-        let mut progress = ScanProgress(|_| Ok(()));
+        let mut progress = ScanProgress;
         let mut advisor = Advisor::new(self.context, host, None, &mut progress);
         advisor.after_refusal(&self.request, refusal).shown
     }
@@ -378,7 +378,7 @@ impl<'a> PlanRun<'a> {
         release_free_memory();
         let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
         let shown = PrintablePlan { host: &shown.host.refreshed(), ..shown };
-        self.report().log_dirs(plan, Parts::Partitions, &|dir, log| applied.reached(dir, log))?;
+        self.print_states(plan, |dir, log| applied.reached(dir, log))?;
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
         if let Some(cleanup) = self.cleanup
@@ -429,7 +429,9 @@ impl<'a> PlanRun<'a> {
         if summary.exit == Exit::Ok && self.unfixed_problems > 0 {
             summary.exit = Exit::Findings;
         }
-        self.report().summary(shown.plan, &summary)?;
+        if self.json {
+            JsonReport::new(self.out).end_with_plan(shown.plan, &summary)?;
+        }
         Ok(summary.exit)
     }
 
@@ -471,7 +473,6 @@ impl<'a> PlanRun<'a> {
             let is_preview = !self.answers.apply;
             self.with_text(shown, |text| text.headline(is_preview))?;
         }
-        let parts = if self.answers.apply && self.json { Parts::Steps } else { Parts::All(PartitionContents::Steps) };
         let mut findings = host.findings();
         // The notes about the version and the topic settings do not affect an undo, a move or a metadata repair.
         if !self.json && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_))) {
@@ -480,8 +481,11 @@ impl<'a> PlanRun<'a> {
         for (dir, finding) in findings {
             self.report().finding(dir.as_deref(), None, &finding)?;
         }
-        self.report().log_dirs(plan, parts, &|_, _| PartitionPlanState::Planned)?;
-        if !self.json {
+        if self.json {
+            let contents = if self.answers.apply { PartitionContents::StepsToApply } else { PartitionContents::Steps };
+            JsonReport::new(self.out).plan(plan, contents)?;
+        } else {
+            write_plan(self.out, plan)?;
             self.with_text(shown, |text| text.review())?;
         }
         // The comparison of repair options reads more, so the figures follow it.
@@ -499,6 +503,22 @@ impl<'a> PlanRun<'a> {
         let state_dir = self.context.settings.state_dir.as_ref();
         if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
             self.note(&format!("warning: {warning}"))?;
+        }
+        Ok(())
+    }
+
+    /// With `--json`, prints the state that each partition has `reached` after an apply.
+    fn print_states(
+        &mut self,
+        plan: &RecoveryPlan,
+        reached: impl Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
+    ) -> io::Result<()> {
+        if !self.json {
+            return Ok(());
+        }
+        let mut json = JsonReport::new(self.out);
+        for dir in &plan.log_dirs {
+            dir.partitions.iter().try_for_each(|log| json.partition(dir, log, reached(dir, log)))?;
         }
         Ok(())
     }
@@ -544,8 +564,13 @@ impl<'a> PlanRun<'a> {
         Ok(self.out.write_all(&buffer.0)?)
     }
 
+    /// Prints a message for people. With `--json` it goes to standard error.
     pub(super) fn note(&mut self, text: &str) -> Result<(), OpError> {
-        Ok(self.report().note(text)?)
+        if self.json {
+            output::note(text);
+            return Ok(());
+        }
+        Ok(output::paragraph(self.out, 0, text)?)
     }
 
     /// Names the way that loses less, for a plan that does not end with it as the next step.
@@ -622,7 +647,7 @@ impl Observer for Printer<'_, '_> {
         let mut report = self.run.report();
         for dir in &plan.log_dirs {
             for log in &dir.partitions {
-                refusals(log).try_for_each(|finding| report.finding(Some(&dir.path), Some(log), finding))?;
+                refusals(log).try_for_each(|finding| report.finding(Some(&dir.path), Some(&log.dir_name), finding))?;
             }
         }
         Ok(())
@@ -653,7 +678,7 @@ pub(super) fn run_unattended(mut run: PlanRun<'_>, base: &RecoverRequest) -> Res
         ControlFlow::Break(exit) => return Ok(exit),
     };
     let context = run.context;
-    let mut progress = ScanProgress(|_| Ok(()));
+    let mut progress = ScanProgress;
     if run.answers.apply
         && let Some(stored) = Advisor::new(context, &host, None, &mut progress).job_to_finish()
     {

@@ -12,7 +12,7 @@ use crate::cli::output::{
     self, Align, Style, Table, heading, name_some, next, next_command, paragraph, verdict, warning, write_json_line,
 };
 use crate::cli::report::findings::write_next_step;
-use crate::cli::report::{MAX_NAMES, PartitionPlanState, write_lines};
+use crate::cli::report::{PartitionPlanState, write_lines};
 use crate::host::Host;
 use crate::log::FindingCode;
 use crate::ops::deleted::ends_deleted_topic;
@@ -28,7 +28,7 @@ use crate::present::command_line::short_hash;
 use crate::present::offline::repair_options::start_warning;
 use crate::present::offline::request::Request;
 use crate::present::offline::{effect, has_work, is_changed};
-use crate::present::partition_text::partition_count;
+use crate::present::partition_text::{MAX_NAMES, partition_count};
 use crate::present::review::PlanReview;
 use crate::present::service::ServiceAction;
 use crate::present::text::{self, with_period};

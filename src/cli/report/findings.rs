@@ -8,8 +8,7 @@
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-use super::line::StartupFindingLine;
-use super::{JsonLine, JsonReport, Report as _, RunLine, TextReport, write_lines};
+use super::{JsonReport, Report as _, RunLine, TextReport, write_lines};
 use crate::check::report::HostReport;
 use crate::check::verdict::{StartVerdict, StartupImpact, Urgency};
 use crate::cli::output::{self, Align, Foldable, Style, Table, heading, paragraph};
@@ -265,16 +264,8 @@ pub(in crate::cli) fn write_log_dirs(
 pub(in crate::cli) fn report_unreadable(messages: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     for text in messages {
         if json {
-            JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
-                base_offset: None,
-                code: "state_unreadable",
-                severity: Severity::Warning,
-                dir: None,
-                partition: None,
-                lost_bytes: None,
-                text,
-                next: &CommandLine::audit().to_string(),
-            }))?;
+            let next = CommandLine::audit().to_string();
+            JsonReport::new(out).broker_finding("state_unreadable", Severity::Warning, text, &next)?;
         } else {
             paragraph(out, 0, output::warning(text))?;
         }

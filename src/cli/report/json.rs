@@ -11,11 +11,11 @@ use super::line::{
     ProblemLine, ProgressLine, RangeLine, RunLine, SegmentLine, StartupFindingLine, StepLine, SummaryAdvice,
     SummaryLine, path, range_lines, time,
 };
-use super::parts::{PartitionContents, Parts, Report, Summary};
+use super::parts::{Report, Summary};
 use crate::cli::output::write_json_line;
 use crate::disk::{RealStorage, Storage as _};
 use crate::engine::audit::action_lengths;
-use crate::log::Finding;
+use crate::log::{Finding, Severity};
 use crate::ops::next_step::Proposal;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
@@ -61,6 +61,15 @@ pub(crate) enum JsonLine<'a> {
     AdminSummary(Box<AdminSummaryLine>),
 }
 
+/// What is printed for a partition after its findings.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PartitionContents {
+    Segments,
+    Steps,
+    /// The steps that are about to run. The partition's own line follows the job.
+    StepsToApply,
+}
+
 pub(crate) struct JsonReport<'a> {
     out: &'a mut dyn Write,
 }
@@ -96,49 +105,7 @@ impl Report for JsonReport<'_> {
         self.line(&JsonLine::Run(run))
     }
 
-    /// Prints each log dir and its partitions. An apply calls this twice: with `Parts::Steps` before the job, and with
-    /// `Parts::Partitions` after it, when `reached` says whether each partition was finished.
-    fn log_dirs(
-        &mut self,
-        plan: &RecoveryPlan,
-        parts: Parts,
-        reached: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
-    ) -> io::Result<()> {
-        for dir in &plan.log_dirs {
-            if parts != Parts::Partitions {
-                self.log_dir(dir)?;
-                for finding in &dir.findings {
-                    self.finding(Some(&dir.path), None, finding)?;
-                }
-                for repair in &dir.mends {
-                    self.repair(dir, repair)?;
-                }
-            }
-            for log in &dir.partitions {
-                if parts != Parts::Steps {
-                    self.partition(dir, log, reached(dir, log))?;
-                }
-                if parts == Parts::Partitions {
-                    continue;
-                }
-                for finding in &log.findings {
-                    self.finding(Some(&dir.path), Some(log), finding)?;
-                }
-                for line in range_lines(dir, log) {
-                    self.line(&JsonLine::Range(Box::new(line)))?;
-                }
-                if parts == Parts::All(PartitionContents::Segments) {
-                    self.segments(dir, log)?;
-                } else if parts != Parts::Steps || log.verdict.is_applied() {
-                    log.steps.iter().try_for_each(|step| self.step(dir, log, step))?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn finding(&mut self, dir: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()> {
-        let partition = log.map(|log| log.dir_name.as_str());
+    fn finding(&mut self, dir: Option<&Path>, partition: Option<&str>, finding: &Finding) -> io::Result<()> {
         self.line(&JsonLine::Finding(finding_line(dir, partition, finding)))
     }
 
@@ -152,23 +119,40 @@ impl Report for JsonReport<'_> {
             fix: !problem.fixes.is_empty(),
         })))
     }
-
-    fn note(&mut self, text: &str) -> io::Result<()> {
-        let _ = writeln!(crate::cli::output::stderr(), "{text}");
-        Ok(())
-    }
-
-    fn summary(&mut self, plan: &RecoveryPlan, summary: &Summary) -> io::Result<()> {
-        self.line(&JsonLine::Summary(SummaryLine {
-            totals: Some(totals(plan)),
-            class: plan.class(),
-            ..summary_line(summary)
-        }))
-    }
 }
 
 impl JsonReport<'_> {
-    pub(crate) fn log_dir(&mut self, dir: &LogDirPlan) -> io::Result<()> {
+    /// Prints each log dir of a plan and its partitions.
+    pub(crate) fn plan(&mut self, plan: &RecoveryPlan, contents: PartitionContents) -> io::Result<()> {
+        for dir in &plan.log_dirs {
+            self.log_dir(dir)?;
+            for finding in &dir.findings {
+                self.finding(Some(&dir.path), None, finding)?;
+            }
+            for repair in &dir.mends {
+                self.repair(dir, repair)?;
+            }
+            for log in &dir.partitions {
+                if contents != PartitionContents::StepsToApply {
+                    self.partition(dir, log, PartitionPlanState::Planned)?;
+                }
+                for finding in &log.findings {
+                    self.finding(Some(&dir.path), Some(&log.dir_name), finding)?;
+                }
+                for line in range_lines(dir, log) {
+                    self.line(&JsonLine::Range(Box::new(line)))?;
+                }
+                if contents == PartitionContents::Segments {
+                    self.segments(dir, log)?;
+                } else if contents == PartitionContents::Steps || log.verdict.is_applied() {
+                    log.steps.iter().try_for_each(|step| self.step(dir, log, step))?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn log_dir(&mut self, dir: &LogDirPlan) -> io::Result<()> {
         self.line(&JsonLine::LogDir(LogDirLine {
             dir: path(&dir.path),
             state: dir.stop,
@@ -242,7 +226,7 @@ impl JsonReport<'_> {
         })))
     }
 
-    pub(crate) fn segments(&mut self, dir: &LogDirPlan, log: &PartitionPlan) -> io::Result<()> {
+    fn segments(&mut self, dir: &LogDirPlan, log: &PartitionPlan) -> io::Result<()> {
         let (topic, partition) = topic_partition(log);
         for segment in &log.segments {
             let file = dir.path.join(&log.dir_name).join(format!("{:020}.log", segment.base_offset.0));
@@ -311,14 +295,31 @@ impl JsonReport<'_> {
         }))
     }
 
-    /// Prints a finding of a partition that has no plan.
-    pub(crate) fn log_finding(&mut self, log_dir: &Path, dir_name: &str, finding: &Finding) -> io::Result<()> {
-        self.line(&JsonLine::Finding(finding_line(Some(log_dir), Some(dir_name), finding)))
+    /// Prints a finding about the whole broker, in the short form that `watch` uses.
+    pub(crate) fn broker_finding(
+        &mut self,
+        code: &'static str,
+        severity: Severity,
+        text: &str,
+        next: &str,
+    ) -> io::Result<()> {
+        let line = StartupFindingLine {
+            code,
+            severity,
+            dir: None,
+            partition: None,
+            base_offset: None,
+            lost_bytes: None,
+            text,
+            next,
+        };
+        self.line(&JsonLine::BootFinding(line))
     }
 
-    /// Prints a finding about a whole log dir.
-    pub(crate) fn dir_finding(&mut self, log_dir: &Path, finding: &Finding) -> io::Result<()> {
-        self.line(&JsonLine::Finding(finding_line(Some(log_dir), None, finding)))
+    /// Prints the summary of a run with the totals of its plan.
+    pub(crate) fn end_with_plan(&mut self, plan: &RecoveryPlan, summary: &Summary) -> io::Result<()> {
+        let line = SummaryLine { totals: Some(totals(plan)), class: plan.class(), ..summary_line(summary) };
+        self.line(&JsonLine::Summary(line))
     }
 
     /// Prints the summary of a check whose answer is a sentence, and no verdict on a start.
@@ -394,13 +395,14 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
 fn totals(plan: &RecoveryPlan) -> PlanTotals {
     let sum = PlanSummary::of(plan);
     let skipped = plan.partitions().filter(|log| matches!(log.verdict, Verdict::Skipped { .. })).count();
+    let applied = plan.partitions().filter(|log| log.verdict.is_applied());
     let of_dirs: usize = plan.log_dirs.iter().map(|dir| dir.findings.len()).sum();
     let of_logs: usize = plan.partitions().map(|log| log.findings.len()).sum();
     PlanTotals {
         logs: plan.partitions().count() as u64,
         bytes: plan.partitions().map(segment_bytes).sum(),
         scan_bytes: sum.startup_reads,
-        steps: applied_steps(plan),
+        steps: applied.map(|log| log.steps.len() as u64).sum(),
         findings: (of_dirs + of_logs) as u64,
         changed: sum.changed,
         ask: sum.asks,
@@ -413,10 +415,6 @@ fn totals(plan: &RecoveryPlan) -> PlanTotals {
         quarantine_bytes: sum.quarantine_bytes,
         freed_bytes: sum.freed_bytes,
     }
-}
-
-fn applied_steps(plan: &RecoveryPlan) -> u64 {
-    plan.partitions().filter(|log| log.verdict.is_applied()).map(|log| log.steps.len() as u64).sum()
 }
 
 fn topic_partition(log: &PartitionPlan) -> (Option<&str>, Option<i32>) {

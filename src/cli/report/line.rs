@@ -18,8 +18,8 @@ use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::plan::salvage::{RangeRepair, RestoredMarker, SalvagedRange};
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::{
-    AdminAction, AdminChange, AdminPlan, AdminPlanKind, AdminTask, AdminTaskAction, Class, GroupBelow, HandOver,
-    LogDirPlan, MirrorBelow, NothingFreed, OnLoss, PartitionPlan, QuotaChange, Retained, StopState,
+    AdminAction, AdminChange, AdminPlan, AdminPlanKind, AdminTaskAction, Class, GroupBelow, HandOver, LogDirPlan,
+    MirrorBelow, NothingFreed, OnLoss, PartitionPlan, QuotaChange, Retained, StopState,
 };
 use crate::present::admin::review::action_text;
 use crate::present::broker_verdict::{health_headline, start_headline};
@@ -487,10 +487,7 @@ impl<'a> AdminPlanLine<'a> {
     /// Builds the line of `plan`. `options` are the connection options for the same change with Kafka's own tools.
     pub(crate) fn of(plan: &'a AdminPlan, options: &str) -> Self {
         let kafka_line = plan.kafka_command(options);
-        let line = |part: &'a AdminChange, command: String| AdminChangeLine {
-            retained: plan.retained.iter().find(|retained| part.topic() == Some(retained.topic.as_str())),
-            ..AdminChangeLine::of(&plan.hash, part, command)
-        };
+        let line = |part, command| AdminChangeLine::of(plan, part, command);
         match &plan.kind {
             AdminPlanKind::Single(change) => Self::Single(line(change, kafka_line)),
             AdminPlanKind::Quota { change, levels } => Self::Quota { line: line(change, kafka_line), levels },
@@ -505,7 +502,15 @@ impl<'a> AdminPlanLine<'a> {
                 notes: plan.notes(),
                 kafka_line,
             },
-            AdminPlanKind::Task(task) => Self::Task(AdminTaskLine::of(&plan.hash, task, kafka_line)),
+            AdminPlanKind::Task(task) => Self::Task(AdminTaskLine {
+                plan: &plan.hash,
+                class: task.class,
+                cluster_id: task.cluster_id.as_deref(),
+                action: &task.action,
+                text: leaders::action_text(task),
+                notes: &task.notes,
+                kafka_line,
+            }),
         }
     }
 }
@@ -548,10 +553,10 @@ pub(crate) struct AdminChangeLine<'a> {
 }
 
 impl<'a> AdminChangeLine<'a> {
-    pub(crate) fn of(hash: &'a str, plan: &'a AdminChange, kafka_line: String) -> Self {
+    fn of(whole: &'a AdminPlan, plan: &'a AdminChange, kafka_line: String) -> Self {
         Self {
-            plan: hash,
-            retained: None,
+            plan: &whole.hash,
+            retained: whole.retained.iter().find(|retained| plan.topic() == Some(retained.topic.as_str())),
             class: plan.class(),
             cluster_id: plan.cluster_id.as_deref(),
             act: &plan.act,
@@ -584,20 +589,6 @@ pub(crate) struct AdminTaskLine<'a> {
     text: String,
     notes: &'a [String],
     kafka_line: String,
-}
-
-impl<'a> AdminTaskLine<'a> {
-    pub(crate) fn of(hash: &'a str, plan: &'a AdminTask, kafka_line: String) -> Self {
-        Self {
-            plan: hash,
-            class: plan.class,
-            cluster_id: plan.cluster_id.as_deref(),
-            action: &plan.action,
-            text: leaders::action_text(plan),
-            notes: &plan.notes,
-            kafka_line,
-        }
-    }
 }
 
 /// What one broker has freed in a topic since a change.

@@ -10,11 +10,11 @@ pub(super) mod startup;
 mod text;
 
 pub(super) use crate::present::offline::PartitionPlanState;
-pub(super) use json::{JsonLine, JsonReport};
+pub(super) use json::{JsonLine, JsonReport, PartitionContents};
 pub(super) use line::{
     AdminPlanLine, AdminSummaryLine, FreedLine, MovingLine, ProgressLine, RunLine, StartupFindingLine, SummaryAdvice,
     path, time,
 };
-pub(super) use parts::{PartitionContents, Parts, Report, Summary};
+pub(super) use parts::{Report, Summary};
 pub(super) use progress::ProgressReport;
-pub(super) use text::{MAX_NAMES, TextReport, write_lines};
+pub(super) use text::{TextReport, write_lines, write_plan};

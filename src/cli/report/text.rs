@@ -9,15 +9,15 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::line::RunLine;
-use super::parts::{Parts, Report, Summary};
+use super::parts::Report;
 use crate::cli::output::{self, Align, Foldable, Style, Table, detail, dim, group_by, hanging, heading, paragraph};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
 use crate::present::findings::path_of;
+use crate::present::offline::is_changed;
 use crate::present::offline::partition::{planned_text, steps_text};
-use crate::present::offline::{PartitionPlanState, is_changed};
-use crate::present::partition_text::partition_count;
+use crate::present::partition_text::{MAX_NAMES, partition_count};
 use crate::present::plan_line::{PlanLine, Tone};
 use crate::present::recovery::{self, severity_label};
 use crate::present::status::shown_totals;
@@ -26,9 +26,6 @@ use crate::terms::Order;
 
 /// The lines of a review that a full page may leave out, unless they are about a loss of valid data.
 const SIDE_LINES: [&str; 5] = ["Diverged", "Retention", "Refetch", "Repairs", "Next startup"];
-
-/// How many names are listed before the rest is counted.
-pub(in crate::cli) const MAX_NAMES: usize = 3;
 
 pub(crate) struct TextReport<'a> {
     out: &'a mut dyn Write,
@@ -57,24 +54,9 @@ impl Report for TextReport<'_> {
         Ok(())
     }
 
-    fn log_dirs(
-        &mut self,
-        plan: &RecoveryPlan,
-        parts: Parts,
-        _: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
-    ) -> io::Result<()> {
-        // After an apply, the command prints its result in place of the partitions.
-        if parts == Parts::Partitions {
-            return Ok(());
-        }
-        write_log_dirs(self.out, plan)
-    }
-
-    fn finding(&mut self, _: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()> {
+    fn finding(&mut self, _: Option<&Path>, _: Option<&str>, finding: &Finding) -> io::Result<()> {
         static HAS_WARNED: AtomicBool = AtomicBool::new(false);
-        let is_noise =
-            finding.code == FindingCode::UncleanStop || finding.severity == Severity::Routine && log.is_some();
-        if is_noise && !output::verbose() {
+        if finding.code == FindingCode::UncleanStop && !output::verbose() {
             return Ok(());
         }
         // A mistake in the given settings can make the whole answer wrong, so the first one is never left out.
@@ -99,19 +81,10 @@ impl Report for TextReport<'_> {
         };
         write_finding_at(self.out, 0, &problem.finding, place)
     }
-
-    fn note(&mut self, text: &str) -> io::Result<()> {
-        paragraph(self.out, 0, text)
-    }
-
-    fn summary(&mut self, _: &RecoveryPlan, _: &Summary) -> io::Result<()> {
-        // Text starts with its answer, so it has no closing line.
-        Ok(())
-    }
 }
 
 /// Prints each log dir that has something to show, with its findings and its partitions.
-fn write_log_dirs(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Result<()> {
+pub(in crate::cli) fn write_plan(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Result<()> {
     // `cleanup` lists what it deletes in a table of its own.
     if plan.act == PlanKind::CleanUp && plan.undoes.is_none() && !output::verbose() {
         return write_warnings(out, plan);

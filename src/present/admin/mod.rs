@@ -148,11 +148,6 @@ fn risk_label(plan: &AdminChange) -> Option<&'static str> {
     }
 }
 
-/// Returns the text that follows the host name in the command line's confirmation of a loss.
-pub(crate) fn loss_phrase(plan: &AdminChange) -> String {
-    plan.loss.bytes.map_or_else(|| plan.object(), bytes)
-}
-
 /// Returns the command that plans to restore the values that `plan` has replaced, if its kind has one.
 pub(crate) fn restoring(plan: &AdminChange) -> Option<CommandLine> {
     match &plan.act {
@@ -179,15 +174,14 @@ pub(crate) fn read_back(has: &[i32], has_not: &[i32]) -> Vec<String> {
 /// The kind of a line in the result of an applied plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OutcomeKind {
-    /// The line describes the plan.
+    /// What the plan has changed.
     Act,
-    /// The line reports an immediate result.
+    /// An immediate result.
     Done,
-    /// The line reports freed space, or the time until it is freed.
+    /// The freed space, or the time until it is freed.
     Freed,
-    /// The line explains why segments remain.
+    /// Why segments remain.
     Stays,
-    /// The line suggests a next step.
     Next,
 }
 

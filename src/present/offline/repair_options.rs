@@ -11,7 +11,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{Count, Holders, LossAccount, LossCause, OtherCopies, RecordState};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::account::{self, count_text};
-use crate::present::partition_text::{age_text, decision};
+use crate::present::partition_text::decision;
 use crate::present::text::{self, with_period};
 use crate::terms::{Order, TopicPartition};
 
@@ -249,7 +249,7 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
             let source = ask.replicas.as_ref().map_or_else(String::new, |replicas| {
                 let leader = replicas.leader.filter(|id| Some(*id) != replicas.broker);
                 let leader = leader.map_or("the leader".to_owned(), |id| format!("broker {id}"));
-                format!(" from {leader} (in sync {})", age_text(replicas.as_of, plan.now))
+                format!(" from {leader} (in sync {})", text::recent_age(replicas.as_of, plan.now))
             });
             format!("Kafka copies {}{source}.", text::bytes(ask.lost_bytes))
         }

@@ -54,7 +54,6 @@ pub(crate) struct RecordWindow {
     pub(crate) log_start: Option<Offset>,
 }
 
-/// One row.
 #[derive(Debug, Clone)]
 pub(crate) struct WindowRow {
     pub(crate) first: Offset,

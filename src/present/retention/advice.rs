@@ -264,7 +264,6 @@ fn smaller_lag(log: &RetainedLog, effect: &str) -> AdviceStep {
     AdviceStep::setting(text, log, assignment)
 }
 
-/// One section of a bar.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BarSection {
     pub(crate) name: &'static str,

@@ -15,14 +15,12 @@ use crate::plan::retention::{
     HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionTotals, RetentionVerdict, SegmentAmount,
     SegmentFacts, SegmentRetention, StaleSegment, StaleSegmentKind, TimeSource, TopicRetention, WhatIf,
 };
-use crate::present::text::{self, bytes, plural};
+use crate::present::text::{self, UNKNOWN, bytes, plural};
 use crate::terms::{Offset, Timestamp};
 
 pub(crate) use settings::{
     budget, high_watermark_text, limit_rows, limits, marked_limits_label, policy, setting, setting_origin, sources,
 };
-
-const UNKNOWN: &str = "unknown";
 
 /// Returns a verdict as one word in capitals.
 pub(crate) fn verdict(verdict: RetentionVerdict) -> &'static str {

@@ -3,11 +3,10 @@
 
 use std::fmt::Write as _;
 
-use super::UNKNOWN;
 use crate::metadata::{CleanupPolicy, ConfigSource, EffectiveSetting, LeveledValue};
 use crate::plan::retention::compacted_size::IgnoredLimits;
 use crate::plan::retention::{FactSources, HighWatermark, PolicyEvidence, RetainedLog, RetentionLimits, TopicBudget};
-use crate::present::text;
+use crate::present::text::{self, UNKNOWN};
 use crate::terms::Timestamp;
 
 /// Returns a cleanup policy as it is written in a config.

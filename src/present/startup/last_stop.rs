@@ -30,7 +30,6 @@ const TOLERANCE_PERCENT: i64 = 25;
 /// What krescue sees now of the cause of a failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CauseNow {
-    /// The broker did not fail.
     NoFailure,
     /// A preflight rule has seen that the cause is gone.
     Gone,

@@ -24,9 +24,7 @@ const MAX_NORMAL_REFUSALS: u64 = 9;
 /// The description of a problem during startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TroubleText {
-    /// The code for programs.
     pub code: &'static str,
-    /// The log dir, if it is known.
     pub dir: Option<String>,
     /// The partition dir's name, if it is known.
     pub partition: Option<String>,

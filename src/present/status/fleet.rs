@@ -6,10 +6,8 @@ use crate::check::verdict::{Label, Urgency};
 use crate::plan::version_source::is_stored_guess;
 use crate::plan::{DownHost, HostVote, ReplicaEnd};
 use crate::present::findings::printable;
-use crate::present::text::{bytes, count, plural};
+use crate::present::text::{UNKNOWN, bytes, count, plural};
 use crate::terms::{CommandLine, KafkaVersion};
-
-const UNKNOWN: &str = "unknown";
 
 /// The fields of a status line that the table needs. A line from another version of krescue may lack some.
 #[derive(Debug, Deserialize)]

@@ -22,7 +22,7 @@ fn each_command_has_one_module_with_its_arguments_help_and_action() {
     }
     let list = read("cli/args/command.rs");
     let (commands, _) = list.split_once("enum Incomplete").unwrap();
-    let [variant, arguments, word] = [r"(?m)^    ([A-Z]\w+)(\(\w+\)| \{[^}]*\})?,", r"\b[A-Z]\w+", r"\B([A-Z])"]
+    let [variant, arguments, word] = [r"(?m)^    ([A-Z]\w+)(\([\w:]+\)| \{[^}]*\})?,", r"\b[A-Z]\w+", r"\B([A-Z])"]
         .map(|pattern| Regex::new(pattern).unwrap());
     for found in variant.captures_iter(commands) {
         let name = word.replace_all(&found[1], "-$1").to_lowercase();

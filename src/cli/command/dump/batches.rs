@@ -6,7 +6,7 @@ use std::fmt::{self, Display, Write as _};
 
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 
-use super::input_output::{CachedRange, DumpReport, DumpSeverity, DumpedFile, WINDOW};
+use super::input_output::{CachedRange, DumpReport, DumpedFile, WINDOW};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
 use crate::format::compression::{Compression, DecompressError};
@@ -14,6 +14,7 @@ use crate::format::control_record::decode_end_txn_marker;
 use crate::format::legacy_message::{LegacyError, LegacyHeader, MessageSet};
 use crate::format::record::{Record, RecordError, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
+use crate::log::Severity;
 use crate::metadata::secrets::is_config_or_credential;
 use crate::ops::OpError;
 use crate::present::dump::{DumpRow, write_text};
@@ -24,9 +25,7 @@ use crate::terms::limits::{self, DECOMPRESSED_BATCH, DUMPED_METADATA_RECORD};
 /// How deeply a segment is decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DumpDepth {
-    /// Shows the header of each batch.
     Batches,
-    /// Shows the records of each batch too.
     Records,
 }
 
@@ -35,9 +34,7 @@ pub enum DumpDepth {
 pub(super) enum RecordKind {
     /// The values are application data, and are shown as they are.
     Data,
-    /// The records are those of a coordinator.
     Coordinator(Coordinator),
-    /// The values are KRaft metadata records.
     Metadata,
 }
 
@@ -101,7 +98,7 @@ impl Walk<'_, '_> {
         let header = if framed.size >= HEADER_LEN as u64 { BatchHeader::decode(bytes) } else { None };
         let Some(header) = header else {
             let text = format!("The batch has {} bytes, less than the 61 bytes of a header.", framed.size);
-            return self.finding("length_too_small", DumpSeverity::Loss, text);
+            return self.finding("length_too_small", Severity::Loss, text);
         };
         let computed = self.checksum(framed, bytes)?;
         self.report.row(
@@ -137,7 +134,7 @@ impl Walk<'_, '_> {
             && let Err(error) = decode_end_txn_marker(bytes)
         {
             let text = format!("{error}. Kafka would fail to start.");
-            self.finding("control_record_invalid", DumpSeverity::Fatal, text)?;
+            self.finding("control_record_invalid", Severity::Fatal, text)?;
         }
         if self.depth == DumpDepth::Records {
             let payload = bytes.get(HEADER_LEN..).unwrap_or_default();
@@ -146,19 +143,18 @@ impl Walk<'_, '_> {
         Ok(())
     }
 
-    /// Reports the records of the current batch.
     fn dump_records(&mut self, header: &BatchHeader, payload: &[u8]) -> Result<(), OpError> {
         let plain = match plain_records(header, payload, DECOMPRESSED_BATCH.len()) {
             Ok(plain) => plain,
             Err(error @ RecordError::Decompress(DecompressError::TooLarge { .. })) => {
-                return self.finding("batch_too_long", DumpSeverity::Warning, error.to_string());
+                return self.finding("batch_too_long", Severity::Warning, error.to_string());
             }
-            Err(error) => return self.finding("record_invalid", DumpSeverity::Warning, error.to_string()),
+            Err(error) => return self.finding("record_invalid", Severity::Warning, error.to_string()),
         };
         for record in Records::new(header, &plain) {
             match record {
                 Ok(record) => self.dump_record(header, record)?,
-                Err(error) => self.finding("record_invalid", DumpSeverity::Warning, error.to_string())?,
+                Err(error) => self.finding("record_invalid", Severity::Warning, error.to_string())?,
             }
         }
         Ok(())
@@ -180,12 +176,12 @@ impl Walk<'_, '_> {
         if record.value.map_or(0, <[u8]>::len) > DUMPED_METADATA_RECORD.len() {
             let text =
                 format!("The record at offset {} is larger than the limit of {DUMPED_METADATA_RECORD}.", record.offset);
-            return self.finding("batch_too_long", DumpSeverity::Warning, text);
+            return self.finding("batch_too_long", Severity::Warning, text);
         }
         let row = if is_control { control_row(&record) } else { metadata_row(&record) };
         match row {
             Ok(row) => Ok(self.report.row(&row)?),
-            Err(text) => self.finding("record_invalid", DumpSeverity::Warning, text),
+            Err(text) => self.finding("record_invalid", Severity::Warning, text),
         }
     }
 
@@ -193,7 +189,7 @@ impl Walk<'_, '_> {
     fn message(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let Some(header) = LegacyHeader::decode(bytes) else {
             let text = format!("The message has {} bytes, less than a header.", framed.size);
-            return self.finding("length_too_small", DumpSeverity::Loss, text);
+            return self.finding("length_too_small", Severity::Loss, text);
         };
         let computed = self.checksum(framed, bytes)?;
         self.report.row(
@@ -225,9 +221,9 @@ impl Walk<'_, '_> {
                 Ok(())
             }
             Err(error @ LegacyError::Decompress(DecompressError::TooLarge { .. })) => {
-                self.finding("batch_too_long", DumpSeverity::Warning, error.to_string())
+                self.finding("batch_too_long", Severity::Warning, error.to_string())
             }
-            Err(error) => self.finding("record_invalid", DumpSeverity::Warning, error.to_string()),
+            Err(error) => self.finding("record_invalid", Severity::Warning, error.to_string()),
         }
     }
 
@@ -262,7 +258,7 @@ impl Walk<'_, '_> {
                 "The batch is corrupt: its stored CRC is {stored:#010x}, but its bytes give \
                  {computed:#010x}. Kafka would truncate here if it recovers this segment."
             );
-            self.finding("crc_mismatch", DumpSeverity::Loss, text)?;
+            self.finding("crc_mismatch", Severity::Loss, text)?;
         }
         let goes_back = self.next_offset.is_some_and(|expected| first < expected);
         if goes_back || last < first {
@@ -270,7 +266,7 @@ impl Walk<'_, '_> {
                 "The batch has offsets {first} to {last}, but the next offset should be at least {}.",
                 self.next_offset.unwrap_or(first)
             );
-            self.finding("offsets_go_back", DumpSeverity::Warning, text)?;
+            self.finding("offsets_go_back", Severity::Warning, text)?;
         }
         self.next_offset = Some(last.plus(1));
         Ok(())
@@ -285,20 +281,20 @@ impl Walk<'_, '_> {
             let row = DumpRow::new("zeros").with("position", self.position);
             self.report.row(&row.with("bytes", left))?;
             let text = format!("The last batch is followed by {left} zero bytes.");
-            return self.finding("zero_tail", DumpSeverity::Warning, text);
+            return self.finding("zero_tail", Severity::Warning, text);
         }
         let (code, severity, text) = match end {
             FrameEnd::EndOfLog if left <= HEADER_UP_TO_MAGIC as u64 => {
                 let text = format!("The {left} bytes after the last batch are too few for a batch.");
-                ("torn_tail", DumpSeverity::Warning, text)
+                ("torn_tail", Severity::Warning, text)
             }
             FrameEnd::EndOfLog => {
                 let text = format!("The last batch is incomplete: the file ends after {left} of its bytes.");
-                ("torn_tail", DumpSeverity::Warning, text)
+                ("torn_tail", Severity::Warning, text)
             }
             FrameEnd::TooSmall { size } => {
                 let text = format!("The batch length {size} is invalid. The last {left} bytes cannot be decoded.");
-                ("length_too_small", DumpSeverity::Loss, text)
+                ("length_too_small", Severity::Loss, text)
             }
         };
         self.finding(code, severity, text)
@@ -310,10 +306,10 @@ impl Walk<'_, '_> {
             framed.size,
             limits::DUMPED_BATCH
         );
-        self.finding("batch_too_long", DumpSeverity::Warning, text)
+        self.finding("batch_too_long", Severity::Warning, text)
     }
 
-    fn finding(&mut self, code: &'static str, severity: DumpSeverity, text: String) -> Result<(), OpError> {
+    fn finding(&mut self, code: &'static str, severity: Severity, text: String) -> Result<(), OpError> {
         Ok(self.report.finding(code, severity, self.position, text)?)
     }
 }
@@ -413,7 +409,6 @@ impl Serialize for RecordRow<'_> {
     }
 }
 
-/// The headers of a record.
 struct Headers<'a>(Record<'a>);
 
 impl Serialize for Headers<'_> {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use crate::disk::{DiskAction, DiskError, ReadAt, RealStorage, Storage as _};
+use crate::log::Severity;
 use crate::ops::{ErrorCode, OpError};
 use crate::present::dump::DumpRow;
 use crate::terms::printable::excerpt;
@@ -96,24 +97,6 @@ impl CachedRange {
     }
 }
 
-/// The severity of a finding. The names are those of the other commands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum DumpSeverity {
-    Warning,
-    Loss,
-    Fatal,
-}
-
-impl DumpSeverity {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Warning => "warning",
-            Self::Loss => "loss",
-            Self::Fatal => "fatal",
-        }
-    }
-}
-
 /// Writes rows and counts the findings.
 pub(super) struct DumpReport<'a> {
     out: &'a mut dyn Write,
@@ -146,14 +129,20 @@ impl<'a> DumpReport<'a> {
     pub(super) fn finding(
         &mut self,
         code: &'static str,
-        severity: DumpSeverity,
+        severity: Severity,
         position: u64,
         text: impl Into<String>,
     ) -> io::Result<()> {
         self.findings += 1;
+        let severity = match severity {
+            Severity::Routine => "routine",
+            Severity::Warning => "warning",
+            Severity::Loss => "loss",
+            Severity::Fatal => "fatal",
+        };
         let row = DumpRow::new("finding")
             .with("code", code)
-            .with("severity", severity.name())
+            .with("severity", severity)
             .with("file", self.file.as_str())
             .with("position", position)
             .with("text", excerpt(&text.into(), MAX_TEXT).into_owned());

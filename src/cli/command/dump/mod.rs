@@ -27,7 +27,7 @@ use std::path::{Path, PathBuf};
 use clap::Args as ClapArgs;
 
 use self::batches::{RecordKind, dump_batches};
-use self::input_output::{DumpReport, DumpSeverity, DumpedFile};
+use self::input_output::{DumpReport, DumpedFile};
 use crate::format::checkpoint::{CheckpointError, CheckpointFailure};
 use crate::format::clean_shutdown::parse_broker_epoch;
 use crate::format::file_name::{
@@ -40,6 +40,7 @@ use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::format::properties::Properties;
 use crate::format::quorum_state::QuorumState;
 use crate::format::{leader_epoch_checkpoint, offset_index, producer_snapshot, time_index, txn_index};
+use crate::log::Severity;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::present::dump::DumpRow;
 use crate::present::records::decode::Coordinator;
@@ -251,7 +252,7 @@ fn offset_index(
         let rises =
             last.is_none_or(|last| entry.relative_offset > last.relative_offset && entry.position > last.position);
         if !rises || entry.relative_offset < 0 || entry.position < 0 {
-            report.finding("index_not_rising", DumpSeverity::Warning, at, NOT_INCREASING)?;
+            report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
         }
         last = Some(entry);
         Ok(())
@@ -280,7 +281,7 @@ fn time_index(
         let rises =
             last.is_none_or(|last| entry.timestamp > last.timestamp && entry.relative_offset >= last.relative_offset);
         if !rises || entry.relative_offset < 0 {
-            report.finding("index_not_rising", DumpSeverity::Warning, at, NOT_INCREASING)?;
+            report.finding("index_not_rising", Severity::Warning, at, NOT_INCREASING)?;
         }
         last = Some(entry);
         Ok(())
@@ -304,10 +305,10 @@ fn txn_index(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow
         )?;
         if txn.version != txn_index::VERSION {
             let text = format!("The entry has the unknown version {}. Kafka 4.4 would fail to start.", txn.version);
-            report.finding("txn_index_corrupt", DumpSeverity::Fatal, at, text)?;
+            report.finding("txn_index_corrupt", Severity::Fatal, at, text)?;
         } else if last.is_some_and(|last| txn.last_offset <= last) {
             let text = "The last offset is not greater than that of the previous entry.";
-            report.finding("txn_index_corrupt", DumpSeverity::Warning, at, text)?;
+            report.finding("txn_index_corrupt", Severity::Warning, at, text)?;
         }
         last = Some(txn.last_offset);
         Ok(())
@@ -354,7 +355,7 @@ fn each_entry(
     }
     if whole < source.len {
         let text = format!("The file ends with an incomplete entry of {} bytes.", source.len - whole);
-        report.finding("partial_entry", DumpSeverity::Warning, whole, text)?;
+        report.finding("partial_entry", Severity::Warning, whole, text)?;
     }
     Ok(summary(entries))
 }
@@ -364,7 +365,7 @@ fn producer_snapshot(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result
         Ok(entries) => entries,
         Err(error) => {
             let text = format!("{}. Kafka would delete this snapshot and use an older one.", error.kafka_text());
-            report.finding("snapshot_corrupt", DumpSeverity::Warning, 0, text)?;
+            report.finding("snapshot_corrupt", Severity::Warning, 0, text)?;
             vec![]
         }
     };
@@ -428,8 +429,8 @@ fn leader_epochs(source: &DumpedFile, path: &Path, report: &mut DumpReport<'_>) 
 fn malformed(error: &CheckpointError, path: &Path, effect: &str, report: &mut DumpReport<'_>) -> Result<(), OpError> {
     let text = error.kafka_text(&path.to_string_lossy());
     let severity = match error.failure() {
-        CheckpointFailure::Io => DumpSeverity::Fatal,
-        CheckpointFailure::IllegalArgument => DumpSeverity::Warning,
+        CheckpointFailure::Io => Severity::Fatal,
+        CheckpointFailure::IllegalArgument => Severity::Warning,
     };
     report.finding("checkpoint_malformed", severity, 0, format!("{}. {effect}.", text.trim_end_matches('.')))?;
     Ok(())
@@ -451,7 +452,7 @@ fn meta_properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<D
         }
         Err(error) => {
             let text = format!("{error}. Kafka would take the log dir offline.");
-            report.finding("log_dir", DumpSeverity::Fatal, 0, text)?;
+            report.finding("log_dir", Severity::Fatal, 0, text)?;
         }
     }
     Ok(DumpRow::new("summary"))
@@ -461,7 +462,7 @@ fn properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRo
     let properties = match Properties::parse(&source.read_all()?) {
         Ok(properties) => properties,
         Err(error) => {
-            report.finding("malformed", DumpSeverity::Fatal, 0, error.to_string())?;
+            report.finding("malformed", Severity::Fatal, 0, error.to_string())?;
             Properties::default()
         }
     };
@@ -483,7 +484,7 @@ fn partition_metadata(source: &DumpedFile, report: &mut DumpReport<'_>) -> Resul
             let effect =
                 if error.is_fatal() { "Kafka would fail to start" } else { "Kafka would take the log dir offline" };
             let text = format!("{error}. {effect}.");
-            report.finding("partition_metadata", DumpSeverity::Fatal, 0, text)?;
+            report.finding("partition_metadata", Severity::Fatal, 0, text)?;
         }
     }
     Ok(DumpRow::new("summary"))
@@ -507,7 +508,7 @@ fn quorum_state(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<Dump
                 .with("current_voters", state.current_voters),
         )?,
         Err(error) => {
-            report.finding("malformed", DumpSeverity::Fatal, 0, format!("{error}. Kafka would fail to start."))?
+            report.finding("malformed", Severity::Fatal, 0, format!("{error}. Kafka would fail to start."))?
         }
     }
     Ok(DumpRow::new("summary"))

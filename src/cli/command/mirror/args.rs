@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::{ArgMatches, Args as ClapArgs, Command, FromArgMatches, Subcommand};
+use clap::{Args as ClapArgs, Subcommand};
 
 use crate::cli::args::ApplyArgs;
 use crate::client::Address;
@@ -81,7 +81,7 @@ Examples:
 pub(crate) struct MirrorArgs {
     /// Where to read the state of the clusters.
     #[command(flatten)]
-    pub sources: MirrorSources,
+    pub sources: SourceArgs,
     /// Print JSON lines
     #[arg(long, global = true)]
     pub json: bool,
@@ -162,11 +162,11 @@ fn parse_flow(text: &str) -> Result<FlowName, String> {
     FlowName::parse(text).ok_or_else(|| "expected SOURCE->TARGET in quotes, such as \"primary->secondary\"".to_owned())
 }
 
-#[derive(ClapArgs)]
-struct Options {
+#[derive(Debug, Clone, ClapArgs)]
+pub(crate) struct SourceArgs {
     /// MirrorMaker 2's properties, connector JSON or Strimzi YAML [default: read from its connectors' topics]
     #[arg(long, global = true, help_heading = "Sources", value_name = "FILE")]
-    mm2: Option<PathBuf>,
+    pub(crate) mm2: Option<PathBuf>,
     /// A cluster, as ALIAS=DIR[,DIR] for one broker's log dirs or ALIAS=HOST:PORT if it is running. Repeatable
     #[arg(long, global = true, help_heading = "Sources", value_name = "ALIAS=WHERE", value_parser = parse_cluster)]
     cluster: Vec<ClusterSource>,
@@ -178,25 +178,9 @@ struct Options {
     mm2_version: Option<KafkaVersion>,
 }
 
-impl FromArgMatches for MirrorSources {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let Options { mm2, cluster, facts, mm2_version } = Options::from_arg_matches(matches)?;
-        Ok(Self { mm2, cluster, facts, mm2_version })
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        *self = Self::from_arg_matches(matches)?;
-        Ok(())
-    }
-}
-
-impl ClapArgs for MirrorSources {
-    fn augment_args(command: Command) -> Command {
-        Options::augment_args(command)
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        Options::augment_args_for_update(command)
+impl From<SourceArgs> for MirrorSources {
+    fn from(args: SourceArgs) -> Self {
+        Self { mm2: args.mm2, cluster: args.cluster, facts: args.facts, mm2_version: args.mm2_version }
     }
 }
 

@@ -28,6 +28,7 @@ use crate::mirror::{
     FailoverPosition, Flow, FlowConfigOrigin, FlowName, FlowState, FlowStatus, PartitionLag, PromoteStep,
     RESET_FROM_FILE, Translation, TranslationReason, checklist, flow_status, lint_with_version,
 };
+use crate::ops::mirror::MirrorSources;
 use crate::ops::mirror::failover::{Failover, write_csv};
 use crate::ops::mirror::left_out::{unknown_groups_finding, unknown_topics_finding};
 use crate::ops::mirror::plan::{NOTHING_TO_SET, plan_matches};
@@ -47,14 +48,15 @@ const REPLAYED_UNKNOWN: &str =
     "REPLAYED is unknown if the commit on the source, the resume offset or an earlier offset sync is missing.";
 
 pub(in crate::cli) fn mirror(context: &Context, args: &MirrorArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let sources = MirrorSources::from(args.sources.clone());
     if args.command.is_none() && !args.json && dashboard::has_terminal() {
-        return dashboard::show_mirror(context.clone(), args.sources.clone());
+        return dashboard::show_mirror(context.clone(), sources);
     }
-    let mut known = sources::read(context, &args.sources)?;
+    let mut known = sources::read(context, &sources)?;
     if matches!(args.command, Some(MirrorCommand::Lint)) {
         known.inspect_copies(context);
     }
-    let report = MirrorReport::new(context, args, &known, out);
+    let report = MirrorReport::new(context, &sources, &known, args.json, out);
     match &args.command {
         None => flows(report, false),
         Some(MirrorCommand::Flows(args)) => flows(report, args.partitions),
@@ -94,7 +96,7 @@ fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Result<Exit, OpE
         for (flow, status) in all.iter().filter(|(flow, _)| flow.state == FlowState::Active) {
             report.section(&flow.name)?;
             let fields = flow_fields(&report, flow, status);
-            report.fields(fields)?;
+            output::fields(report.out, fields)?;
             write_partitions(&mut report, status, all_partitions)?;
         }
     }
@@ -187,8 +189,7 @@ fn write_partitions(report: &mut MirrorReport<'_>, status: &FlowStatus, all: boo
             mirror::retention_deadline(lag, now),
         ]);
     }
-    writeln!(report.out)?;
-    table.write(report.out)?;
+    table.write_section(report.out)?;
     if all || output::verbose() {
         write_offset_ranges(report, &lags)?;
     }
@@ -218,8 +219,7 @@ fn write_offset_ranges(report: &mut MirrorReport<'_>, lags: &[&PartitionLag]) ->
             range(lag.target),
         ]);
     }
-    writeln!(report.out)?;
-    table.write(report.out)?;
+    table.write_section(report.out)?;
     let legend = "HEADROOM is how many offsets retention can delete before an uncopied one.";
     output::paragraph(report.out, 2, dim(legend))
 }
@@ -465,7 +465,7 @@ fn write_uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
     let mut fields = vec![("Newest copied record", age_or_unknown(newest, now))];
     fields.extend(mirror::last_activity(status, now));
     report.section("Replication")?;
-    report.fields(fields)?;
+    output::fields(report.out, fields)?;
     let mut table = Table::new(&[
         ("PARTITION", Align::Left),
         ("NOT COPIED", Align::Right),
@@ -473,8 +473,7 @@ fn write_uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
         ("NEWEST ON SOURCE", Align::Right),
     ])
     .indented(2);
-    let lagging: Vec<_> = lags.filter(|lag| lag.behind != Some(0)).collect();
-    for lag in &lagging {
+    for lag in lags.filter(|lag| lag.behind != Some(0)) {
         table.row(vec![
             lag.name(),
             count_or_unknown(lag.behind),
@@ -482,10 +481,7 @@ fn write_uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
             age_or_unknown(lag.newest_written, now),
         ]);
     }
-    if !lagging.is_empty() {
-        writeln!(report.out)?;
-    }
-    table.write(report.out)
+    table.write_section(report.out)
 }
 
 fn write_resume_offsets(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {

@@ -7,8 +7,7 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::args::MirrorArgs;
-use crate::cli::output::{self, Align, Style, Table, dim, group_by, name_some};
+use crate::cli::output::{self, Style, dim, group_by, name_some};
 use crate::cli::report::{JsonReport, time};
 use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
@@ -42,11 +41,12 @@ pub(super) struct MirrorReport<'a> {
 impl<'a> MirrorReport<'a> {
     pub(super) fn new(
         context: &'a Context,
-        args: &'a MirrorArgs,
+        sources: &'a MirrorSources,
         known: &'a MirrorInspection,
+        json: bool,
         out: &'a mut dyn Write,
     ) -> Self {
-        Self { context, sources: &args.sources, known, json: args.json, out, problems: 0, lines: 0 }
+        Self { context, sources, known, json, out, problems: 0, lines: 0 }
     }
 
     /// Prints the first JSON line. Text output has none.
@@ -67,7 +67,6 @@ impl<'a> MirrorReport<'a> {
         self.line("run", &run)
     }
 
-    /// Prints one JSON line.
     pub(super) fn line(&mut self, kind: &str, fields: &impl Serialize) -> io::Result<()> {
         self.lines += 1;
         JsonReport::new(self.out).line_of(kind, fields)
@@ -76,15 +75,6 @@ impl<'a> MirrorReport<'a> {
     /// Prints an empty line and a heading.
     pub(super) fn section(&mut self, title: impl std::fmt::Display) -> io::Result<()> {
         writeln!(self.out, "\n{}", output::heading(title))
-    }
-
-    /// Prints labels with their values.
-    pub(super) fn fields(&mut self, fields: Vec<(&str, String)>) -> io::Result<()> {
-        let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-        for (label, value) in fields {
-            table.row(vec![label.to_owned(), value]);
-        }
-        table.write(self.out)
     }
 
     /// Prints the findings as JSON lines, or as text grouped by severity and flow.
@@ -163,7 +153,7 @@ impl<'a> MirrorReport<'a> {
             }
         }
         self.section("Read from")?;
-        self.fields(fields)
+        output::fields(self.out, fields)
     }
 
     /// Suggests another `mirror` subcommand on the same sources.

@@ -140,9 +140,6 @@ impl KeyCounts {
             sum.deleted += keys.deleted;
             sum.other += keys.other;
         }
-        if topics.is_empty() {
-            return Ok(());
-        }
         let mut topics: Vec<_> = topics.into_iter().collect();
         topics.order_by_key(|(_, (_, keys))| std::cmp::Reverse(keys.removable()));
         let mut columns = vec![("TOPIC", Align::Left)];
@@ -155,8 +152,7 @@ impl KeyCounts {
             cells.push(text::bytes(keys.other));
             table.row(cells);
         }
-        writeln!(out)?;
-        table.write(out)
+        table.write_section(out)
     }
 }
 

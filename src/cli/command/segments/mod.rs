@@ -359,31 +359,27 @@ fn write_partition(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog, judg
 
 fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io::Result<()> {
     let facts = &log.facts;
-    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-    let mut add = |key: &str, value: String| table.row(vec![key.to_owned(), value]);
-    for (key, value) in retention::limit_rows(log) {
-        add(key, value);
-    }
+    let mut rows: Vec<(&str, String)> = retention::limit_rows(log).into();
     if log.limits.tiered {
-        add("Tiered storage", "on; the limits above are the local ones".to_owned());
+        rows.push(("Tiered storage", "on; the limits above are the local ones".to_owned()));
         let until = log.limits.evidence.uploaded_until.map(text::offset);
         let unknown = || "unknown; ask the leader with --bootstrap HOST:PORT".to_owned();
-        add("Uploaded", until.map_or_else(unknown, |offset| format!("all records before offset {offset}")));
+        rows.push(("Uploaded", until.map_or_else(unknown, |offset| format!("all records before offset {offset}"))));
     }
     if let Some(budget) = retention::budget(log) {
-        add("Topic size limit", budget);
+        rows.push(("Topic size limit", budget));
     }
-    add("Log start offset", text::offset(facts.log_start_offset));
-    add("High watermark", retention::high_watermark_text(facts.high_watermark));
-    add("Log end offset", retention::optional_offset(facts.log_end_offset));
+    rows.push(("Log start offset", text::offset(facts.log_start_offset)));
+    rows.push(("High watermark", retention::high_watermark_text(facts.high_watermark)));
+    rows.push(("Log end offset", retention::optional_offset(facts.log_end_offset)));
     let settings = read.settings.of(&facts.topic_partition.topic);
     if output::verbose() {
         for setting in settings.iter().filter(|setting| setting.in_force.source != ConfigSource::Default) {
             let origin = retention::setting_origin(setting);
-            add(&setting.name, format!("{} from {origin}", setting.in_force.value));
+            rows.push((setting.name.as_str(), format!("{} from {origin}", setting.in_force.value)));
         }
     }
-    table.write(out)
+    output::fields(out, rows)
 }
 
 fn write_segments(
