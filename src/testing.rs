@@ -205,8 +205,8 @@ pub mod log {
 
 pub mod metadata {
     pub use crate::metadata::{
-        CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, ImageFold,
-        LogConfig, LogConfigValue, MetadataImage, fold_dir,
+        CleanupPolicy, ConfigLevels, ConfigSource, FoldFinding, FoldedDir, FollowedDir, ImageFold, LogConfig,
+        LogConfigValue, MetadataImage, fold_dir,
     };
 }
 

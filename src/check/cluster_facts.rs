@@ -73,11 +73,6 @@ impl ClusterFacts {
         self.rows.iter().filter(|row| row.concerns(self.node_id))
     }
 
-    /// Counts the problems in [`ClusterFacts::judged_rows`].
-    pub(crate) fn judged_sums(&self) -> ClusterTotals {
-        self.sums_of(self.judged_rows())
-    }
-
     /// Returns what a replica will truncate, if that is known.
     pub(crate) fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_here = Some(row.broker) == self.node_id;
@@ -99,7 +94,7 @@ impl ClusterFacts {
         self.sums_of(self.rows.iter())
     }
 
-    fn sums_of<'a>(&self, rows: impl Iterator<Item = &'a ReplicaRow> + Clone) -> ClusterTotals {
+    pub(super) fn sums_of<'a>(&self, rows: impl Iterator<Item = &'a ReplicaRow> + Clone) -> ClusterTotals {
         let mut sums =
             ClusterTotals { in_sync_in: InSyncIn::of_all(rows.clone()).seconds(), ..ClusterTotals::default() };
         let mut last: Option<&TopicPartition> = None;

@@ -66,7 +66,7 @@ pub(crate) enum Basis {
     /// krescue has read batches here.
     Measured,
     /// It is at least as fast as the broker.
-    BrokerPace,
+    BrokerRate,
     /// The broker is CPU-bound, so krescue is assumed to read at the rate of a typical disk.
     UsualDisk,
 }
@@ -152,7 +152,7 @@ fn offline(report: &StartupReport, reads: OfflineReads) -> Option<(u64, Basis)> 
     Some(if progress.on_processor && by_disk < as_broker {
         (by_disk, Basis::UsualDisk)
     } else {
-        (as_broker, Basis::BrokerPace)
+        (as_broker, Basis::BrokerRate)
     })
 }
 
@@ -361,7 +361,7 @@ fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
     let basis = match prospect.offline {
         None => return Some(advice),
         Some((_, Basis::Measured)) => String::new(),
-        Some((_, Basis::BrokerPace)) => "the broker's own read rate, ".to_owned(),
+        Some((_, Basis::BrokerRate)) => "the broker's own read rate, ".to_owned(),
         Some((_, Basis::UsualDisk)) => {
             format!("{} MB/s per log dir, because the broker is CPU-bound, and ", DISK_RATE / 1_000_000)
         }

@@ -10,7 +10,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::facts::{CheckFacts, CutAhead, MitigatingEvidence};
-use super::health::{Health, HealthFacts};
+use super::health::{HealthFacts, judge_process};
 use super::report::{BrokerState, HostReport, Stage};
 use super::verdict::{START_SOURCES, StartAssessment, StartupImpact};
 use crate::format::file_name::{DirName, PartitionFile};
@@ -43,11 +43,6 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
         recovered_dirs: facts.recovered_dirs.clone(),
         saved_scan: facts.saved_scan.clone(),
     }
-}
-
-/// The part of [`judge`] that gives the health, for newer samples of the process. `problems` are those of a report.
-pub(crate) fn judge_process(process: &HealthFacts<'_>, problems: Option<&[Problem]>) -> Health {
-    Health::of(process, problems)
 }
 
 /// The part of [`judge`] that needs only the preflight rules.

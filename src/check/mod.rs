@@ -13,4 +13,5 @@ pub(crate) mod verdict;
 pub(crate) mod voters;
 
 pub(crate) use self::facts::{CheckFacts, MitigatingEvidence};
-pub(crate) use self::judge::{can_accept, is_covered_by_step, judge, judge_process, judge_rules};
+pub(crate) use self::health::judge_process;
+pub(crate) use self::judge::{can_accept, is_covered_by_step, judge, judge_rules};

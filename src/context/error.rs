@@ -69,7 +69,7 @@ impl OpError {
     }
 
     /// Returns an error with the message and the causes of `error`.
-    fn of_error(exit: Exit, error: &dyn Error) -> Self {
+    pub(crate) fn of_error(exit: Exit, error: &dyn Error) -> Self {
         error.source().into_iter().fold(Self::new(exit, error.to_string()), Self::because)
     }
 
@@ -157,8 +157,7 @@ pub(crate) fn subfolder_advice(error: &SettingsError) -> Option<String> {
     let SettingsError::LogDirInSubfolder { inside, origin, .. } = error else {
         return None;
     };
-    let names: Vec<String> = inside.iter().map(|dir| dir.display().to_string()).collect();
-    let list = names.join(",");
+    let list = super::dir_list(inside);
     Some(match origin {
         SettingSource::Flag { name } => format!("Use {name} {} instead.", shell::quote(&list)),
         origin => format!("Name {list} instead ({origin})."),

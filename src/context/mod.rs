@@ -3,9 +3,9 @@
 pub(crate) mod clock;
 pub(crate) mod error;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::engine::Who;
+use crate::engine::{AdminStore, Who};
 use crate::settings::{Settings, SettingsError, Sourced};
 use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, Timestamp, shell};
 
@@ -37,6 +37,20 @@ impl Context {
     pub(crate) fn state_dir(&self) -> Result<&Sourced<PathBuf>, OpError> {
         let dir = self.settings.state_dir.as_ref();
         Ok(dir.ok_or(SettingsError::NoStateDir)?)
+    }
+
+    pub(crate) fn state_path(&self) -> Option<&Path> {
+        Some(&self.settings.state_dir.as_ref()?.value)
+    }
+
+    /// Returns the store of the changes to running clusters, or `None` without a state dir.
+    pub(crate) fn admin_store(&self) -> Option<AdminStore> {
+        self.state_path().map(AdminStore::new)
+    }
+
+    /// Returns `--now` if it was given, and else the time of this call.
+    pub(crate) fn current_time(&self) -> Timestamp {
+        if self.now_given { self.now } else { clock::now() }
     }
 
     /// Returns the user and the session that run this process, for the audit log.
@@ -76,6 +90,12 @@ pub(crate) fn host_name() -> String {
         .ok()
         .filter(|name| !name.is_empty())
         .unwrap_or_else(|| "?".to_owned())
+}
+
+/// Joins `dirs` with commas, as in `log.dirs` and `--log-dirs`.
+pub(crate) fn dir_list(dirs: &[PathBuf]) -> String {
+    let names: Vec<_> = dirs.iter().map(|dir| dir.to_string_lossy()).collect();
+    names.join(",")
 }
 
 /// The files, log dirs and clusters to read. If none is named, the log dirs of this host's broker are read.
@@ -149,10 +169,7 @@ pub(crate) enum ClusterLocation {
 impl std::fmt::Display for ClusterLocation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::LogDirs(dirs) => {
-                let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
-                f.write_str(&dirs.join(","))
-            }
+            Self::LogDirs(dirs) => f.write_str(&dir_list(dirs)),
             Self::Live(address) => f.write_str(address),
         }
     }

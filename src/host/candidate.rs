@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::launch::Launches;
 use super::ports::is_dedicated_controller;
+use crate::context::dir_list;
 use crate::observe::JarVersion;
 use crate::settings::{BrokerConfig, canonical_path};
 
@@ -85,9 +86,7 @@ impl BrokerCandidate {
     }
 
     pub(crate) fn log_dirs_text(&self) -> String {
-        let dirs = self.broker.log_dirs.value.iter();
-        let names: Vec<String> = dirs.map(|dir| dir.display().to_string()).collect();
-        names.join(",")
+        dir_list(&self.broker.log_dirs.value)
     }
 
     /// Returns the log dirs with symbolic links resolved.

@@ -11,8 +11,8 @@ use crate::engine::{obsolete_strays, read_valid_records};
 use crate::host::connection::{controller_client, lacks_controller_login, runtime};
 use crate::host::startup::metadata_log_facts;
 use crate::host::{Host, WhileRunning};
-use crate::metadata::inspection::{ReadableRecords, read_from};
-use crate::metadata::{MetadataImage, fold_dir};
+use crate::metadata::inspection::ReadableRecords;
+use crate::metadata::{MetadataImage, fold_in_memory};
 use crate::plan::metadata::{LocalNode, LogFiles, configured_endpoints};
 use crate::plan::preflight::{LogContents, METADATA_LOG_DIR};
 use crate::terms::rights;
@@ -52,10 +52,7 @@ pub(crate) fn committed_image(context: &Context, host: &Host) -> Option<Metadata
     };
     // The caller may be a task of another runtime, whose thread must not block on this one.
     let files = std::thread::scope(|scope| scope.spawn(fetch).join().ok()?)?;
-    let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
-    let read = |name: &str, position, count| read_from(&files, name, position, count);
-    let Ok(folded) = fold_dir(&names, None, read);
-    Some(folded.filter(|folded| folded.given_up.is_empty())?.image)
+    Some(fold_in_memory(&files, None).filter(|folded| folded.given_up.is_empty())?.image)
 }
 
 /// Returns the controllers' metadata for a stopped node whose own copy is missing or damaged.

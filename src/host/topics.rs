@@ -23,8 +23,8 @@ use crate::format::metadata_record::Voter;
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{
-    ConfigKey, ConfigLevels, ConfigPhase, FoldFinding, FoldedDir, LogConfig, MetadataImage, NodeMetadata,
-    ReportedConfig, VotersSource, features,
+    ConfigKey, ConfigLevels, FoldFinding, FoldedDir, LogConfig, MetadataImage, NodeMetadata, ReportedConfig,
+    VotersSource, features,
 };
 use crate::plan::RecoveryConfig;
 use crate::plan::preflight::METADATA_LOG_DIR;
@@ -497,14 +497,7 @@ fn absent_topics(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec<Finding> {
 fn bad_settings(file: &TopicConfigFile, topic: &str, entry: &TopicEntry) -> Vec<Finding> {
     let invalid_value = |key: &str, value: &str| {
         let named = BTreeMap::from([(key.to_owned(), value.to_owned())]);
-        let levels = ConfigLevels {
-            told: None,
-            image: None,
-            broker_id: None,
-            named: Some(&named),
-            server_properties: &BTreeMap::new(),
-            moment: ConfigPhase::Running,
-        };
+        let levels = ConfigLevels { named: Some(&named), ..ConfigLevels::default() };
         let error = LogConfig::resolve(topic, &levels).err();
         error.map(|_| format!("Kafka does not accept {value:?} for {key}"))
     };

@@ -204,6 +204,12 @@ impl MetadataImage {
         self.topics.get(&id).map(|(name, _)| name.as_str())
     }
 
+    /// Returns the topic, the number and the state of each partition, ordered by topic and number.
+    pub(crate) fn partitions(&self) -> impl Iterator<Item = (&str, i32, &PartitionImage)> {
+        self.topics()
+            .flat_map(|(name, topic)| topic.partitions.0.iter().map(move |(number, state)| (name, *number, state)))
+    }
+
     pub fn partition(&self, partition: &TopicPartition) -> Option<&PartitionImage> {
         self.topic(&partition.topic)?.partitions.get(partition.partition)
     }

@@ -70,13 +70,6 @@ impl CleanupPolicy {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum ConfigPhase {
-    /// The broker is loading its logs, so its dynamic configs are not in effect yet.
-    Boot,
-    Running,
-}
-
 /// An effective value that the running broker reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedConfig {
@@ -89,15 +82,21 @@ pub struct ReportedConfig {
 #[derive(Debug, Clone, Copy)]
 pub struct ConfigLevels<'a> {
     /// The effective values that the running broker reported, by topic key. They take precedence over all levels.
-    pub told: Option<&'a BTreeMap<String, ReportedConfig>>,
+    pub reported: Option<&'a BTreeMap<String, ReportedConfig>>,
     pub image: Option<&'a MetadataImage>,
     pub broker_id: Option<i32>,
     /// The topic overrides that the operator supplied. They take precedence over those in the metadata.
     pub named: Option<&'a BTreeMap<String, String>>,
     /// `server.properties`, key to value.
     pub server_properties: &'a BTreeMap<String, String>,
-    /// The phase of the broker, which decides whether dynamic configs apply.
-    pub moment: ConfigPhase,
+}
+
+impl Default for ConfigLevels<'_> {
+    /// No level sets a value, so Kafka's defaults apply.
+    fn default() -> Self {
+        static EMPTY: BTreeMap<String, String> = BTreeMap::new();
+        Self { reported: None, image: None, broker_id: None, named: None, server_properties: &EMPTY }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -249,7 +248,7 @@ impl<'a> Lookup<'a> {
 
     /// Looks `key` up in order of precedence. What the running broker has reported wins over all files.
     fn find(&self, key: ConfigKey) -> Found<'a> {
-        if let Some(reported) = self.levels.told.and_then(|reported| reported.get(key.topic)) {
+        if let Some(reported) = self.levels.reported.and_then(|reported| reported.get(key.topic)) {
             return Found::of_topic_key(key, &reported.value, reported.source);
         }
         self.topic_override(key).or_else(|| broker_values(key, *self.levels).next()).unwrap_or(Found::of_topic_key(
@@ -269,9 +268,6 @@ impl<'a> Lookup<'a> {
 /// Returns the values that the broker's levels give to a setting, in order of precedence.
 fn broker_values(key: ConfigKey, levels: ConfigLevels<'_>) -> impl Iterator<Item = Found<'_>> {
     let dynamic = |broker_id, source| {
-        if levels.moment == ConfigPhase::Boot {
-            return None;
-        }
         let (key, unit) = *key.broker.first()?;
         Some(Found { text: levels.image?.broker_config(broker_id, key)?, unit, source, key })
     };
@@ -377,7 +373,7 @@ pub struct SettingsTable {
 }
 
 impl SettingsTable {
-    /// Collects the broker-level settings from `levels`, ignoring its per-topic fields `named` and `told`.
+    /// Collects the broker-level settings from `levels`, ignoring its per-topic fields `named` and `reported`.
     ///
     /// `overrides` holds each topic's own values. `reported` holds the effective values that the running broker
     /// reported for each topic.
@@ -484,20 +480,11 @@ mod tests {
         image
     }
 
-    fn resolve(image: &MetadataImage, file: &[(&str, &str)], moment: ConfigPhase) -> Result<LogConfig, InvalidConfig> {
+    fn resolve(image: &MetadataImage, file: &[(&str, &str)]) -> Result<LogConfig, InvalidConfig> {
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let server_properties = file.iter().map(owned).collect();
-        LogConfig::resolve(
-            "t",
-            &ConfigLevels {
-                told: None,
-                image: Some(image),
-                broker_id: Some(1),
-                named: None,
-                server_properties: &server_properties,
-                moment,
-            },
-        )
+        let of_file = ConfigLevels { server_properties: &server_properties, ..ConfigLevels::default() };
+        LogConfig::resolve("t", &ConfigLevels { image: Some(image), broker_id: Some(1), ..of_file })
     }
 
     const BROKER: ResourceType = ResourceType::Broker;
@@ -505,36 +492,32 @@ mod tests {
 
     #[test]
     fn the_most_specific_level_wins() {
-        use ConfigPhase::{Boot, Running};
         let file = [("log.retention.hours", "2"), ("log.retention.minutes", "3")];
-        let of = |configs: &[_], moment| {
-            let found = resolve(&image(configs), &file, moment).unwrap().retention_ms;
+        let of = |configs: &[_]| {
+            let found = resolve(&image(configs), &file).unwrap().retention_ms;
             (found.value, found.source, found.key)
         };
         let in_file = (180_000, ConfigSource::Static, "log.retention.minutes");
-        assert_eq!(of(&[], Running), in_file);
+        assert_eq!(of(&[]), in_file);
         let all = (BROKER, "", "log.retention.ms", "4");
         let own = (BROKER, "1", "log.retention.ms", "-5");
         let topic = (TOPIC, "t", "retention.ms", "6");
-        assert_eq!(of(&[all], Running), (4, ConfigSource::AllBrokers, "log.retention.ms"));
-        assert_eq!(of(&[all], Boot), in_file);
-        assert_eq!(of(&[all, own], Running), (-1, ConfigSource::Broker, "log.retention.ms"));
-        assert_eq!(of(&[all, own, topic], Running), (6, ConfigSource::Topic, "retention.ms"));
-        assert_eq!(of(&[topic], Boot), (6, ConfigSource::Topic, "retention.ms"));
+        assert_eq!(of(&[all]), (4, ConfigSource::AllBrokers, "log.retention.ms"));
+        assert_eq!(of(&[all, own]), (-1, ConfigSource::Broker, "log.retention.ms"));
+        assert_eq!(of(&[all, own, topic]), (6, ConfigSource::Topic, "retention.ms"));
+        assert_eq!(of(&[topic]), (6, ConfigSource::Topic, "retention.ms"));
     }
 
     #[test]
     fn reported_values_override_all_levels() {
         let image = image(&[(TOPIC, "t", "retention.ms", "6"), (TOPIC, "t", "retention.bytes", "7")]);
-        let told = ReportedConfig { value: "10800000".to_owned(), source: ConfigSource::Static };
-        let told = BTreeMap::from([("retention.ms".to_owned(), told)]);
+        let reported = ReportedConfig { value: "10800000".to_owned(), source: ConfigSource::Static };
+        let reported = BTreeMap::from([("retention.ms".to_owned(), reported)]);
         let levels = ConfigLevels {
-            told: Some(&told),
+            reported: Some(&reported),
             image: Some(&image),
             broker_id: Some(1),
-            named: None,
-            server_properties: &BTreeMap::new(),
-            moment: ConfigPhase::Running,
+            ..ConfigLevels::default()
         };
         let found = LogConfig::resolve("t", &levels).unwrap();
         let ms = found.retention_ms;
@@ -545,20 +528,20 @@ mod tests {
     #[test]
     fn keys_that_cannot_be_dynamic_are_stored_without_effect() {
         let configs = [(BROKER, "", "log.retention.hours", "1"), (BROKER, "", "retention.ms", "2")];
-        let found = resolve(&image(&configs), &[], ConfigPhase::Running).unwrap();
+        let found = resolve(&image(&configs), &[]).unwrap();
         assert_eq!(found.retention_ms.source, ConfigSource::Default);
     }
 
     #[test]
     fn unset_keys_use_kafka_defaults() {
-        let found = resolve(&image(&[]), &[], ConfigPhase::Running).unwrap();
+        let found = resolve(&image(&[]), &[]).unwrap();
         assert_eq!(found, LogConfig::default());
     }
 
     #[test]
     fn the_internal_segment_size_wins() {
         let configs = [(TOPIC, "t", "segment.bytes", "1048576"), (TOPIC, "t", "internal.segment.bytes", "20000")];
-        let found = resolve(&image(&configs), &[], ConfigPhase::Boot).unwrap();
+        let found = resolve(&image(&configs), &[]).unwrap();
         assert_eq!(found.segment_bytes.value, 20_000);
         assert_eq!(found.segment_bytes.key, "internal.segment.bytes");
     }
@@ -573,11 +556,11 @@ mod tests {
             ("min.cleanable.dirty.ratio", "1.5"),
         ] {
             let configs = [(TOPIC, "t", key, value)];
-            let error = resolve(&image(&configs), &[], ConfigPhase::Boot).unwrap_err();
+            let error = resolve(&image(&configs), &[]).unwrap_err();
             assert_eq!((error.key, error.origin), (key, ConfigSource::Topic));
         }
         let zero = [("log.retention.ms", "0")];
-        assert!(resolve(&image(&[]), &zero, ConfigPhase::Boot).is_err());
+        assert!(resolve(&image(&[]), &zero).is_err());
     }
 
     #[test]
@@ -589,7 +572,7 @@ mod tests {
             ("", CleanupPolicy::Nothing),
         ] {
             let configs = [(TOPIC, "t", "cleanup.policy", text)];
-            let found = resolve(&image(&configs), &[], ConfigPhase::Boot).unwrap();
+            let found = resolve(&image(&configs), &[]).unwrap();
             assert_eq!(found.cleanup_policy.value, wanted, "{text:?}");
         }
     }
@@ -603,14 +586,7 @@ mod tests {
         ]
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .into();
-        let levels = ConfigLevels {
-            told: None,
-            image: None,
-            broker_id: Some(1),
-            named: None,
-            server_properties: &properties,
-            moment: ConfigPhase::Running,
-        };
+        let levels = ConfigLevels { broker_id: Some(1), server_properties: &properties, ..ConfigLevels::default() };
         let own = [("retention.ms", "9"), ("no.such.key", "x")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         let overrides = BTreeMap::from([("t".to_owned(), own.into())]);
         let table = SettingsTable::new(&levels, overrides, BTreeMap::new());
@@ -647,14 +623,7 @@ mod tests {
     #[test]
     fn reported_values_override_files() {
         let properties = BTreeMap::from([("log.retention.hours".to_owned(), "2".to_owned())]);
-        let levels = ConfigLevels {
-            told: None,
-            image: None,
-            broker_id: Some(1),
-            named: None,
-            server_properties: &properties,
-            moment: ConfigPhase::Running,
-        };
+        let levels = ConfigLevels { broker_id: Some(1), server_properties: &properties, ..ConfigLevels::default() };
         let own = [("retention.ms", "9"), ("retention.bytes", "5")];
         let own = own.map(|(key, value)| (key.to_owned(), value.to_owned()));
         let overrides = BTreeMap::from([("t".to_owned(), own.into())]);

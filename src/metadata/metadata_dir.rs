@@ -10,6 +10,7 @@ use crate::format::metadata_record::Voter;
 use crate::format::record_batch::{Batch, UncheckedBatch};
 use crate::metadata::fold::{FoldError, FoldFinding, ImageFold};
 use crate::metadata::image::MetadataImage;
+use crate::metadata::inspection::read_from;
 use crate::terms::{Offset, Uuid, limits};
 
 pub(super) const WINDOW: usize = 4 << 20;
@@ -51,6 +52,13 @@ pub fn fold_dir<E>(
 ) -> Result<Option<FoldedDir>, E> {
     let whole = fold_files(names, high_watermark, read)?;
     Ok(whole.map(|whole| FoldedDir::of(whole.fold, whole.snapshot, whole.given_up)))
+}
+
+/// Works like [`fold_dir`], for the names and the bytes of the files.
+pub(crate) fn fold_in_memory(files: &[(String, Vec<u8>)], high_watermark: Option<Offset>) -> Option<FoldedDir> {
+    let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
+    let Ok(folded) = fold_dir(&names, high_watermark, |name, position, count| read_from(files, name, position, count));
+    folded
 }
 
 /// A fold with the position at which it can continue.
@@ -187,10 +195,6 @@ impl FollowedDir {
     ///
     /// A log that was truncated and has grown again looks like one that only grew. A caller that sees a file shrink
     /// must start with a new `FollowedDir`.
-    ///
-    /// # Errors
-    ///
-    /// Returns the errors of `read`.
     pub fn advance<E>(
         &mut self,
         names: &[String],

@@ -8,25 +8,17 @@ use super::image::MetadataImage;
 use super::log_config::ConfigLevels;
 use crate::terms::KafkaVersion;
 
-/// Valid topic keys that do not affect retention. They are listed so that they are not reported as unknown.
-const OTHER_TOPIC_KEYS: [&str; 17] = [
+/// Valid topic keys that have no [`ConfigKey`]. They are listed so that they are not reported as unknown.
+const OTHER_TOPIC_KEYS: [&str; 9] = [
     "compression.gzip.level",
     "compression.lz4.level",
-    "compression.type",
     "compression.zstd.level",
     "errors.deadletterqueue.group.enable",
-    "flush.messages",
-    "flush.ms",
     "follower.replication.throttled.replicas",
     "leader.replication.throttled.replicas",
-    "max.message.bytes",
-    "message.timestamp.after.max.ms",
-    "message.timestamp.before.max.ms",
-    "message.timestamp.type",
     "remote.copy.lag.bytes",
     "remote.copy.lag.ms",
     "remote.log.delete.on.disable",
-    "unclean.leader.election.enable",
 ];
 /// Topic keys that Kafka 4.0 removed.
 const KEYS_REMOVED_IN_4: [&str; 3] =
@@ -69,7 +61,7 @@ fn topic_key_problem(key: &str, value: &str, version: KafkaVersion) -> Option<St
 impl ConfigKey {
     /// Explains why no Kafka release has the topic setting `key`. Returns `None` for a valid key.
     pub(crate) fn why_not_a_topic_key(key: &str) -> Option<String> {
-        let known = Self::ALL.iter().any(|of| of.topic == key)
+        let known = Self::ALL.iter().chain(Self::OTHERS).any(|of| of.topic == key)
             || OTHER_TOPIC_KEYS.contains(&key)
             || KEYS_REMOVED_IN_4.contains(&key)
             || key.starts_with("confluent.");
@@ -131,18 +123,10 @@ fn dynamic_synonym(key: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metadata::ConfigPhase;
 
     fn of(key: &str, value: &str, version: KafkaVersion) -> Vec<String> {
         let named = BTreeMap::from([(key.to_owned(), value.to_owned())]);
-        let levels = ConfigLevels {
-            told: None,
-            image: None,
-            broker_id: None,
-            named: Some(&named),
-            server_properties: &BTreeMap::new(),
-            moment: ConfigPhase::Running,
-        };
+        let levels = ConfigLevels { named: Some(&named), ..ConfigLevels::default() };
         misplaced_keys("t", &levels, version)
     }
 

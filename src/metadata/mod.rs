@@ -29,10 +29,11 @@ pub(crate) use log_config::{
     DEFAULT_MIN_SEGMENT_BYTES, EffectiveSetting, InvalidConfig, LeveledValue, REPLICA_FETCH_MAX_BYTES, ReportedConfig,
     SettingsTable, min_segment_bytes,
 };
+pub(crate) use metadata_dir::fold_in_memory;
 pub(crate) use misplaced::{misplaced_broker_keys, misplaced_keys};
 pub(crate) use node_metadata::{Bootstrap, NodeMetadata, VotersSource, features};
 
 pub use fold::{FoldFinding, ImageFold};
 pub use image::MetadataImage;
-pub use log_config::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, LogConfigValue};
+pub use log_config::{CleanupPolicy, ConfigLevels, ConfigSource, LogConfig, LogConfigValue};
 pub use metadata_dir::{FoldedDir, FollowedDir, fold_dir};

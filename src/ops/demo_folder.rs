@@ -57,9 +57,7 @@ impl Context {
             let source = SettingSource::File { path: MARKER.into(), key: VERSION_KEY.to_owned(), line: 2 };
             self.settings.kafka_version.get_or_insert(Sourced::new(version, source));
         }
-        if !self.now_given {
-            self.now = clock::now();
-        }
+        self.now = self.current_time();
         super::simulation::attach(self, &folder);
         Ok(())
     }

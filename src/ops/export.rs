@@ -59,10 +59,6 @@ type Replicas = BTreeMap<TopicPartition, Vec<Replica>>;
 
 impl ExportSelection {
     /// Finds the partitions of `target`: `TOPIC`, `TOPIC-N`, the unambiguous `TOPIC:` and `TOPIC:N`, or a path.
-    ///
-    /// # Errors
-    ///
-    /// Nothing matches, the match is ambiguous, or no directory can be listed.
     pub(crate) fn find(
         context: &Context,
         target: &str,

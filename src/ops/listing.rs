@@ -52,22 +52,19 @@ fn dir_facts(dir: &LogDirPlan) -> LogDirOverview {
         Some(StopState::Unclean) => "no .kafka_cleanshutdown",
         None => "",
     };
+    let partitions = dir.partitions.iter().map(|log| PartitionOverview {
+        dir_name: log.dir_name.clone(),
+        segments: log.segments.len() as u64,
+        bytes: log.segments.iter().map(|segment| segment.bytes).sum(),
+        startup_reads: Some(log.scan_bytes),
+        findings: log.findings.clone(),
+    });
     LogDirOverview {
         path: dir.path.clone(),
         stop,
         why: why.to_owned(),
         findings: dir.findings.clone(),
-        partitions: dir
-            .partitions
-            .iter()
-            .map(|log| PartitionOverview {
-                dir_name: log.dir_name.clone(),
-                segments: log.segments.len() as u64,
-                bytes: log.segments.iter().map(|segment| segment.bytes).sum(),
-                startup_reads: Some(log.scan_bytes),
-                findings: log.findings.clone(),
-            })
-            .collect(),
+        partitions: partitions.collect(),
     }
 }
 
@@ -106,11 +103,7 @@ pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> Bro
     let broker = &host.candidate.broker;
     let identity = host.log_dirs.iter().find_map(|dir| read_meta(dir));
     BrokerFacts {
-        node_id: broker
-            .node_id
-            .as_ref()
-            .map(|id| id.value)
-            .or_else(|| identity.as_ref().and_then(|identity| identity.node_id)),
+        node_id: broker.node_id.as_ref().map(|id| id.value).or_else(|| identity.as_ref()?.node_id),
         cluster_id: identity.and_then(|identity| identity.cluster_id),
         version: host.version.version,
         version_source: host.version.source.clone(),
@@ -149,8 +142,7 @@ fn flags(context: &Context, host: &Host) -> Vec<String> {
         flags.extend(["--config".to_owned(), path.display().to_string()]);
     }
     if !host.candidate.has_configured_log_dirs() || broker.path.is_none() {
-        let dirs: Vec<String> = broker.log_dirs.value.iter().map(|dir| dir.display().to_string()).collect();
-        flags.extend(["--log-dirs".to_owned(), dirs.join(",")]);
+        flags.extend(["--log-dirs".to_owned(), host.candidate.log_dirs_text()]);
     }
     if host.version.basis == VersionBasis::Given {
         flags.extend(["--kafka-version".to_owned(), host.version.version.to_string()]);

@@ -154,16 +154,12 @@ fn log_sample(dir: &Path, image: &MetadataImage) -> MetadataLogSample {
         total.files += 1;
         total.bytes += bytes;
     }
-    let partitions = || {
-        image.topics().flat_map(|(topic, known)| {
-            known.partitions.values().map(move |partition| PartitionReplication {
-                topic,
-                has_leader: partition.leader.is_some(),
-                replicas: partition.replicas.len(),
-                in_sync: partition.isr.len(),
-            })
-        })
-    };
+    let partitions = image.partitions().map(|(topic, _, state)| PartitionReplication {
+        topic,
+        has_leader: state.leader.is_some(),
+        replicas: state.replicas.len(),
+        in_sync: state.isr.len(),
+    });
     MetadataLogSample {
         dir: dir.to_owned(),
         log_end_offset: image.next_offset,
@@ -174,8 +170,8 @@ fn log_sample(dir: &Path, image: &MetadataImage) -> MetadataLogSample {
         brokers: image.brokers().len() as u64,
         fenced_brokers: image.brokers().filter(|(_, broker)| broker.fenced).map(|(id, _)| id).collect(),
         topics: image.topics().count() as u64,
-        partitions: partitions().count() as u64,
-        refusals: Refusals::count(partitions(), image, None),
+        partitions: image.partitions().count() as u64,
+        refusals: Refusals::count(partitions, image, None),
     }
 }
 

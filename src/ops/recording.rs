@@ -36,10 +36,7 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     /// Begins a recording of `host` in a new file.
-    ///
-    /// # Errors
-    ///
-    /// The file exists, cannot be created, or is inside a log dir, where it could make Kafka's startup fail.
+    /// It refuses a path inside a log dir, where the file could make Kafka's startup fail.
     pub(crate) fn create(path: &Path, host: &str, at: Timestamp, log_dirs: &[PathBuf]) -> Result<Self, OpError> {
         let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
         let parent = path.parent().unwrap_or(&path).to_owned();

@@ -324,9 +324,8 @@ fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
 }
 
 fn open_store(context: &Context, host: &Host, resume: bool) -> Result<Option<VerifyStore>, OpError> {
-    let dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
     let may_write = context.forbidden().is_none();
-    match dir.filter(|dir| may_write && is_writable(dir)) {
+    match context.state_path().filter(|dir| may_write && is_writable(dir)) {
         Some(dir) => Ok(Some(VerifyStore::open(dir, &host.log_dirs, resume)?)),
         None if resume => Err(OpError::refused("cannot resume, because there is no writable state dir")
             .code(ErrorCode::StateDirUnusable)
@@ -403,8 +402,7 @@ fn verify_metadata_log(host: &Host) -> MetadataResult {
 
 /// Returns the segments of a broker that are not checked yet.
 pub(crate) fn unchecked_segments(context: &Context, log_dirs: &[PathBuf]) -> Vec<SkippedSegment> {
-    let state_dir = context.settings.state_dir.as_ref();
-    state_dir.map_or_default(|dir| SkippedStore::open(&dir.value).unchecked_in(log_dirs))
+    context.state_path().map_or_default(|dir| SkippedStore::open(dir).unchecked_in(log_dirs))
 }
 
 pub(crate) fn unchecked_bytes(host: &Host) -> u64 {

@@ -12,7 +12,7 @@ use krescue::terms::TopicPartition;
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::read_metadata_dir;
 use krescue::testing::format::properties::Properties;
-use krescue::testing::metadata::{ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
+use krescue::testing::metadata::{ConfigLevels, LogConfig, MetadataImage};
 use test_support::config_text::{as_text, source_number};
 use test_support::real_kafka::admin::Admin;
 use test_support::real_kafka::broker::{Broker, free_ports};
@@ -143,12 +143,10 @@ fn compare_settings(
         .map(|entry| (entry.key, entry.value))
         .collect();
     let levels = ConfigLevels {
-        told: None,
         image: Some(image),
         broker_id: Some(1),
-        named: None,
         server_properties: &properties,
-        moment: ConfigPhase::Running,
+        ..ConfigLevels::default()
     };
     assert_eq!(configs.len(), TOPICS);
     let mut compared = 0;

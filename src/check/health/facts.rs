@@ -233,7 +233,7 @@ impl ClusterHealth {
             lagging_broker: lagging.filter(is_alive).min(),
             dead_peer: holders.filter(|id| Some(*id) != facts.node_id && !is_alive(id)).min(),
             node_id: facts.node_id,
-            sums: facts.judged_sums(),
+            sums: facts.sums_of(facts.judged_rows()),
             membership: match listed {
                 Some((_, None)) => Membership::Active,
                 Some((_, Some(_))) => Membership::Silent,

@@ -27,7 +27,7 @@ use crate::terms::Timestamp;
 pub(crate) use self::facts::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, OngoingStartup, ProcessPhase,
 };
-pub(crate) use self::rules::HEALTH_SOURCES;
+pub(crate) use self::rules::{HEALTH_SOURCES, judge_process};
 pub(crate) use self::writes::{PartitionReplication, Refusals, Writes};
 
 #[derive(Debug, Clone, PartialEq)]

@@ -93,54 +93,54 @@ impl Area {
 
 type Rule = fn(KnownHealth<'_>) -> Option<HealthCause>;
 
-impl Health {
-    /// Runs the rules. The first cause gives the verdict, and the next one that it does not explain becomes `also`.
-    pub(in crate::check) fn of(facts: &HealthFacts<'_>, problems: Option<&[Problem]>) -> Self {
-        let known = KnownHealth { facts, problems };
-        let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(known)?)));
-        let (cause, also, startup_losses) = match found.next() {
-            Some((Area::Process, worst)) => (worst, None, facts.startup_losses),
-            Some((area, worst)) => {
-                (worst, found.find(|(other, _)| !area.explains(*other)).map(|(_, cause)| cause), facts.startup_losses)
-            }
-            None if facts.startup_losses > 0 => (HealthCause::StartupLosses(facts.startup_losses), None, 0),
-            None => (without_problems(facts), None, 0),
-        };
-        let writes = match Writes::of(facts) {
-            // The ISR does not show that a disk of this broker has just failed or filled.
-            Writes::Accepted { .. } if cause.is_local_danger() => Writes::Unknown,
-            writes => writes,
-        };
-        let (label, urgency) = match cause.verdict() {
-            (Label::Degraded, _) if writes.are_refused() => (Label::WritesFail, Urgency::Danger),
-            verdict => verdict,
-        };
-        let unreachable = if let ClusterAnswer::Unreachable(why) = facts.cluster { Some(why.to_owned()) } else { None };
-        Self {
-            unreachable,
-            node_kind: facts.node_kind.clone(),
-            lacks_login: match cause {
-                HealthCause::Unreachable => facts.login_offer == LoginOffer::Connection,
-                HealthCause::HiddenTopics | HealthCause::Quorum(QuorumCause::Unknown(NoLeaderView::NeedsLogin)) => {
-                    facts.login_offer != LoginOffer::Nothing
-                }
-                _ => false,
-            },
-            needs_attention: cause.is_local_danger()
-                || label == Label::WritesFail
-                || facts.is_serving() && filling(known, Pressure::is_tight).is_some(),
-            label,
-            urgency: if startup_losses > 0 { Urgency::Danger } else { urgency },
-            cause,
-            writes,
-            also,
-            before_restart: lost_quorum(known).or_else(|| {
-                missed_peer(known).filter(|cause| matches!(cause, HealthCause::PeerFault { dir: None, .. }))
-            }),
-            startup_losses,
+/// Runs the rules. The first cause gives the verdict, and the next one that it does not explain becomes `also`.
+/// `problems` are those of a check, if one has run.
+pub(crate) fn judge_process(facts: &HealthFacts<'_>, problems: Option<&[Problem]>) -> Health {
+    let known = KnownHealth { facts, problems };
+    let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(known)?)));
+    let (cause, also, startup_losses) = match found.next() {
+        Some((Area::Process, worst)) => (worst, None, facts.startup_losses),
+        Some((area, worst)) => {
+            (worst, found.find(|(other, _)| !area.explains(*other)).map(|(_, cause)| cause), facts.startup_losses)
         }
+        None if facts.startup_losses > 0 => (HealthCause::StartupLosses(facts.startup_losses), None, 0),
+        None => (without_problems(facts), None, 0),
+    };
+    let writes = match Writes::of(facts) {
+        // The ISR does not show that a disk of this broker has just failed or filled.
+        Writes::Accepted { .. } if cause.is_local_danger() => Writes::Unknown,
+        writes => writes,
+    };
+    let (label, urgency) = match cause.verdict() {
+        (Label::Degraded, _) if writes.are_refused() => (Label::WritesFail, Urgency::Danger),
+        verdict => verdict,
+    };
+    let unreachable = if let ClusterAnswer::Unreachable(why) = facts.cluster { Some(why.to_owned()) } else { None };
+    Health {
+        unreachable,
+        node_kind: facts.node_kind.clone(),
+        lacks_login: match cause {
+            HealthCause::Unreachable => facts.login_offer == LoginOffer::Connection,
+            HealthCause::HiddenTopics | HealthCause::Quorum(QuorumCause::Unknown(NoLeaderView::NeedsLogin)) => {
+                facts.login_offer != LoginOffer::Nothing
+            }
+            _ => false,
+        },
+        needs_attention: cause.is_local_danger()
+            || label == Label::WritesFail
+            || facts.is_serving() && filling(known, Pressure::is_tight).is_some(),
+        label,
+        urgency: if startup_losses > 0 { Urgency::Danger } else { urgency },
+        cause,
+        writes,
+        also,
+        before_restart: lost_quorum(known)
+            .or_else(|| missed_peer(known).filter(|cause| matches!(cause, HealthCause::PeerFault { dir: None, .. }))),
+        startup_losses,
     }
+}
 
+impl Health {
     /// Checks whether it names a problem that only a check of the files finds.
     pub(crate) fn has_file_fault(&self) -> bool {
         let mut causes = std::iter::once(&self.cause).chain(&self.also);

@@ -222,6 +222,17 @@ impl Client {
         self.list(id, spec, READ_UNCOMMITTED, partitions).await.map(offsets_by_partition)
     }
 
+    /// Works like [`Self::offsets`], but leaves out each partition whose offset the broker does not report.
+    pub(crate) async fn known_offsets(
+        &self,
+        id: i32,
+        spec: OffsetSpec,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, Offset>, ClientError> {
+        let answers = self.offsets(id, spec, partitions).await?.into_iter();
+        Ok(answers.filter_map(|(partition, answer)| Some((partition, answer.ok()??))).collect())
+    }
+
     /// Asks the leader `id` for the offset up to which a `read_committed` consumer can read each of `partitions`.
     pub(crate) async fn last_stable_offsets(
         &self,

@@ -9,6 +9,7 @@ mod listeners;
 mod login;
 
 use std::collections::BTreeSet;
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,19 +80,19 @@ impl HostBroker {
 
 /// A [`LiveClient`] with a runtime, for callers that block.
 pub(crate) struct BlockingClient {
-    pub(crate) client: Arc<Client>,
-    pub(crate) found_by: String,
-    pub(crate) node_id: Option<i32>,
-    pub(crate) host: Option<HostBroker>,
+    live: LiveClient,
     runtime: tokio::runtime::Runtime,
 }
 
-impl BlockingClient {
-    /// Adds a runtime to a client that has no local broker.
-    pub(crate) fn of(client: Client, found_by: &str) -> Result<Self, OpError> {
-        Self::of_live(LiveClient { client: Arc::new(client), found_by: found_by.to_owned(), node_id: None, host: None })
-    }
+impl Deref for BlockingClient {
+    type Target = LiveClient;
 
+    fn deref(&self) -> &LiveClient {
+        &self.live
+    }
+}
+
+impl BlockingClient {
     /// Returns a client of the cluster that `--bootstrap` names, or else of this host's broker.
     pub(crate) fn new(context: &Context) -> Result<Self, OpError> {
         let entry = find_candidates(context).and_then(cluster_entry);
@@ -101,18 +102,17 @@ impl BlockingClient {
             live.node_id = None;
             live.host = None;
         }
-        Self::of_live(live)
+        Self::of(live)
     }
 
     /// Returns a client of the cluster of a broker that is open already.
     pub(crate) fn of_host(host: &Host) -> Result<Self, OpError> {
         let image = host.current_topics().image.clone();
-        Self::of_live(live_client_with(host.context(), Ok(host.candidate.clone()), image)?)
+        Self::of(live_client_with(host.context(), Ok(host.candidate.clone()), image)?)
     }
 
-    pub(crate) fn of_live(live: LiveClient) -> Result<Self, OpError> {
-        let LiveClient { client, found_by, node_id, host } = live;
-        Ok(Self { client, found_by, node_id, host, runtime: runtime()? })
+    pub(crate) fn of(live: LiveClient) -> Result<Self, OpError> {
+        Ok(Self { live, runtime: runtime()? })
     }
 
     pub(crate) fn run<T>(&self, future: impl Future<Output = T>) -> T {
@@ -137,10 +137,6 @@ impl BlockingClient {
 ///
 /// If that broker is not listening or is silent, the other brokers in its metadata log are tried too. The client refuses brokers
 /// whose cluster id differs from the one in the local log dirs.
-///
-/// # Errors
-///
-/// No address is known, or the client properties are unreadable or invalid.
 pub(crate) fn live_client(
     context: &Context,
     candidate: Result<BrokerCandidate, OpError>,
@@ -207,7 +203,8 @@ pub(crate) fn live_client_with(
         };
     refuse_in_demo(&list)?;
     let client = connector.client(list).with_fallback(find_peers);
-    Ok(LiveClient { client: Arc::new(expected.restrict(client)), found_by, node_id, host })
+    let client = client.restricted(expected.ids.into_iter().collect(), expected.unconfirmed);
+    Ok(LiveClient { client: Arc::new(client), found_by, node_id, host })
 }
 
 /// Returns the credentials for addresses that the operator has named.
@@ -332,11 +329,11 @@ fn other_brokers(
 /// Defers [`other_brokers`] until they are needed, because it may read the whole metadata log.
 fn peer_finder(
     context: Context,
-    candidate: BrokerCandidate,
+    node: BrokerCandidate,
     host: HostBroker,
     image: Option<Arc<MetadataImage>>,
 ) -> FindBrokers {
-    Box::new(move || other_brokers(&context, &candidate, &host, image).unwrap_or_default())
+    Box::new(move || other_brokers(&context, &node, &host, image).unwrap_or_default())
 }
 
 fn parse_addresses(list: &str, option: &str) -> Result<Vec<Address>, OpError> {
@@ -454,19 +451,14 @@ impl From<ClientError> for OpError {
             ClientError::OtherCluster { .. } => Exit::Refused,
             _ => Exit::Failed,
         };
-        let mut this = Self::new(exit, error.to_string()).code(ErrorCode::from(&error)).hint(hint);
+
         let may_lack_login = match &error {
             ClientError::Refused { code, .. } => code.is_denial(),
             ClientError::Broken { .. } | ClientError::NotKafka { .. } => true,
             _ => false,
         };
-        if may_lack_login && let Some(step) = login_step() {
-            this = this.hint(step);
-        }
-        if let Some(source) = std::error::Error::source(&error) {
-            this = this.because(source);
-        }
-        this
+        let login = if may_lack_login { login_step() } else { None };
+        Self::of_error(exit, &error).code(ErrorCode::from(&error)).hint(hint).hint(login.unwrap_or_default())
     }
 }
 
@@ -544,10 +536,6 @@ impl ExpectedCluster {
             return None;
         }
         self.ids.first().map(String::as_str)
-    }
-
-    fn restrict(&self, client: Client) -> Client {
-        client.restricted(self.ids.iter().cloned().collect(), self.unconfirmed.clone())
     }
 }
 

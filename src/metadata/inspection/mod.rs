@@ -78,7 +78,7 @@ pub(crate) enum MetadataLogDamageKind {
 }
 
 /// What Kafka's recovery removes from the log.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct MetadataTruncation {
     /// The index of the cause in [`LogInspection::damage`].

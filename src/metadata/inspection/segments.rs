@@ -189,10 +189,9 @@ impl<'a> Scan<'a> {
                 cause,
                 later_segments,
                 is_at_end: true,
-                lost_changes: 0,
-                lost_topics: Vec::new(),
                 // A record that ends a transaction is as small as a no-op.
                 may_lose_more: self.loader.fold.is_in_transaction(),
+                ..MetadataTruncation::default()
             });
         } else {
             self.open_damage = self.add(at, None, MetadataLogDamageKind::Bytes(bad));
@@ -249,10 +248,8 @@ impl<'a> Scan<'a> {
                 self.inspection.truncation = Some(MetadataTruncation {
                     cause,
                     later_segments,
-                    is_at_end: false,
-                    lost_changes: 0,
-                    lost_topics: Vec::new(),
                     may_lose_more: !is_covered,
+                    ..MetadataTruncation::default()
                 });
             }
             (None, None) => {}

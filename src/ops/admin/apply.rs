@@ -93,40 +93,45 @@ pub(crate) struct AppliedPlan {
     pub(crate) reports: Vec<ClientReport>,
 }
 
-/// Applies the plan of `gate` if it passes. `kafka_command` does the same with Kafka's own tools, for the audit log.
-pub(crate) async fn run(
-    gate: Gate<'_>,
-    confirmed: Confirmed,
-    kafka_command: &str,
-    end: MoveEnd<'_>,
-) -> Result<AppliedPlan, OpError> {
-    gate.pass(confirmed).await?;
-    let context = gate.context;
-    let plan = gate.plan;
-    let state_dir = &context.state_dir()?.value;
-    let apply =
-        Apply { gate, confirmed, kafka_command, who: context.who(), state_dir, store: AdminStore::new(state_dir) };
-    let mut applied = match &plan.kind {
-        AdminPlanKind::Single(change) => apply.change_single(change, end).await?,
-        AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } => apply.change_parts().await?,
-        AdminPlanKind::Deletions { .. } => apply.delete_records().await?,
-        AdminPlanKind::Task(task) => apply.run_task(task).await?,
-    };
-    if let Err(error) = pending_limits::forget_replaced(context, plan) {
-        applied.result.left.push(format!("a limit still counts as waiting: {}", error.in_one_line()));
+impl ClusterAdmin<'_> {
+    /// Passes the gate, applies a plan and audits it. `words` are as for [`Self::gate`].
+    pub(crate) async fn apply(
+        self,
+        plan: &AdminPlan,
+        confirmed: Confirmed,
+        words: Option<&str>,
+        end: MoveEnd<'_>,
+    ) -> Result<AppliedPlan, OpError> {
+        let context = self.context;
+        let kafka_command = &self.kafka_command(plan);
+        let gate = self.gate(plan, words);
+        gate.pass(confirmed).await?;
+        let state_dir = &context.state_dir()?.value;
+        let apply =
+            Apply { gate, confirmed, kafka_command, who: context.who(), state_dir, store: AdminStore::new(state_dir) };
+        let mut applied = match &plan.kind {
+            AdminPlanKind::Single(change) => apply.change_single(change, end).await?,
+            AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } => apply.change_parts().await?,
+            AdminPlanKind::Deletions { .. } => apply.delete_records().await?,
+            AdminPlanKind::Task(task) => apply.run_task(task).await?,
+        };
+        if let Err(error) = pending_limits::forget_replaced(context, plan) {
+            applied.result.left.push(format!("a limit still counts as waiting: {}", error.in_one_line()));
+        }
+        let audited = apply.audit(applied.result.outcome(), Some(&applied.loss));
+        if let Err(error) = audited.and(apply.mark_applied(&applied.result)) {
+            let error = OpError::from(error).in_one_line();
+            applied.result.left.push(format!("the audit log could not record the result: {error}"));
+        }
+        Ok(applied)
     }
-    let audited = apply.audit(applied.result.outcome(), Some(&applied.loss));
-    if let Err(error) = audited.and(apply.mark_applied(&applied.result)) {
-        let error = OpError::from(error).in_one_line();
-        applied.result.left.push(format!("the audit log could not record the result: {error}"));
-    }
-    Ok(applied)
 }
 
 /// A plan that has passed the gate.
 struct Apply<'a> {
     gate: Gate<'a>,
     confirmed: Confirmed,
+    /// Makes the same change with Kafka's own tools. It is for the audit log.
     kafka_command: &'a str,
     who: Who,
     state_dir: &'a Path,
@@ -231,8 +236,8 @@ impl Apply<'_> {
             }
             if done.is_empty() {
                 self.audit_failure(&error.in_one_line(), Some(&loss));
-                let doubt = (!error.is_definite()).then_some("The brokers may have applied the change anyway.");
-                return Err(doubt.into_iter().fold(OpError::from(error), OpError::hint));
+                let doubt = if error.is_definite() { "" } else { "The brokers may have applied the change anyway." };
+                return Err(OpError::from(error).hint(doubt));
             }
             let names = topic_list(failed.iter().map(String::as_str));
             result.left.push(format!("the deletion in {names} was not confirmed: {}", error.in_one_line()));

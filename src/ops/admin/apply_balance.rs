@@ -18,8 +18,8 @@ use std::time::{Duration, Instant};
 use super::apply::{ApplyResult, MoveEnd};
 use super::plan::log_dirs::replicas_by_dir;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, LogDirReport};
-use crate::context::clock;
-use crate::engine::{AdminStore, AuditAction, BalanceLock, Confirmed, SavedThrottle, audit_change};
+use crate::context::{clock, dir_list};
+use crate::engine::{AuditAction, BalanceLock, Confirmed, SavedThrottle, audit_change};
 use crate::host::chosen_node;
 use crate::observe::cluster::MoveMeter;
 use crate::ops::cluster::connection::bootstrap_list;
@@ -136,8 +136,8 @@ pub(crate) async fn remove_saved(context: &Context, client: &Client, broker: i32
 
 /// Returns a sentence for each throttle that a balance from this host has set and not removed.
 pub(crate) fn reminders(context: &Context) -> Vec<String> {
-    let saved = context.settings.state_dir.iter().flat_map(|dir| AdminStore::new(&dir.value).saved_throttles());
-    let reminder = saved.map(|saved| match saved {
+    let saved = context.admin_store().map_or_default(|store| store.saved_throttles());
+    let reminder = saved.into_iter().map(|saved| match saved {
         Ok(saved) => format!(
             "A balance has throttled the moves on broker {} to {}. If it no longer runs: {}",
             saved.broker,
@@ -177,8 +177,7 @@ fn start_guard(context: &Context, client: &Client, broker: i32) -> Result<Child,
         command.arg(format!("--node={node}"));
     }
     if let Some(dirs) = &context.settings.log_dirs {
-        let dirs: Vec<_> = dirs.value.iter().map(|dir| dir.to_string_lossy()).collect();
-        command.arg("--log-dirs").arg(dirs.join(","));
+        command.arg("--log-dirs").arg(dir_list(&dirs.value));
     }
     if let Some(file) = &context.command_config {
         command.arg("--command-config").arg(file);

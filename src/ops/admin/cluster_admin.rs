@@ -11,7 +11,6 @@
 
 use serde_json::{Map, json};
 
-use super::apply::{self, AppliedPlan, MoveEnd};
 use super::commands::{client_options, krescue_command};
 use super::gate::{Gate, broken_rules};
 use super::plan::plan_request;
@@ -22,7 +21,7 @@ use crate::host::launch::entered;
 use crate::host::pod::Pod;
 use crate::host::pod::spec::STRIMZI_CLUSTER;
 use crate::ops::cluster::HostBroker;
-use crate::ops::cluster::connection::{BlockingClient, LiveClient};
+use crate::ops::cluster::connection::LiveClient;
 use crate::ops::offline::{planning_options, writable_state_dir};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{AdminAction, AdminFolder, AdminPlan, AdminRequest, PendingLimit, PlanCommand};
@@ -63,17 +62,6 @@ impl<'a> ClusterAdmin<'a> {
     /// `words` are the arguments of the command that makes the plan again; `None` in the dashboard.
     pub(crate) fn gate(self, plan: &'a AdminPlan, words: Option<&'a str>) -> Gate<'a> {
         Gate { context: self.context, client: self.client, plan, words }
-    }
-
-    /// Passes the gate, applies a plan and audits it. `words` are as for [`Self::gate`].
-    pub(crate) async fn apply(
-        self,
-        plan: &AdminPlan,
-        confirmed: Confirmed,
-        words: Option<&str>,
-        end: MoveEnd<'_>,
-    ) -> Result<AppliedPlan, OpError> {
-        apply::run(self.gate(plan, words), confirmed, &self.kafka_command(plan), end).await
     }
 
     /// Returns the command of Kafka's own tools that makes the same change as `plan`.
@@ -117,12 +105,6 @@ impl<'a> ClusterAdmin<'a> {
 }
 
 impl LiveClient {
-    pub(crate) fn admin<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
-        ClusterAdmin { context, client: &self.client, host: self.host.as_ref() }
-    }
-}
-
-impl BlockingClient {
     pub(crate) fn admin<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
         ClusterAdmin { context, client: &self.client, host: self.host.as_ref() }
     }

@@ -107,12 +107,12 @@ pub(crate) async fn replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSi
         let mut of_topic = sizes(client, broker).await.unwrap_or_default();
         of_topic.retain(|key, _| key.topic == topic);
         let keys: Vec<_> = of_topic.keys().cloned().collect();
-        let starts = client.offsets(broker, OffsetSpec::LocalLogStart, &keys).await.unwrap_or_default();
+        let starts = client.known_offsets(broker, OffsetSpec::LocalLogStart, &keys).await.unwrap_or_default();
         found.extend(of_topic.into_iter().map(|(key, bytes)| ReplicaSize {
             broker,
             partition: key.partition,
             bytes,
-            log_start: starts.get(&key).and_then(|answer| answer.ok().flatten()),
+            log_start: starts.get(&key).copied(),
         }));
     }
     found

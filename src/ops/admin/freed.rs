@@ -172,9 +172,7 @@ impl FreedWatch {
         let reported = running_logs::ask(client, broker, host).await.ok();
         let mut retention = read_logs(context, host, (None, reported.as_ref()), Extent::Everything, &|| true)?.host;
         // The command may have waited for minutes, so its start time is too old.
-        if !context.now_given {
-            retention.now = clock::now();
-        }
+        retention.now = context.current_time();
         let judged = retention.judge(WhatIf::default(), &WhatIfScope::Host);
         let before = lines.len();
         for (log, judged) in retention.logs.iter().zip(&judged) {

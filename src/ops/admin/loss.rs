@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::sizes;
-use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, LogDirReport, OffsetResult, OffsetSpec};
+use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, LogDirReport, OffsetSpec};
 use crate::ops::cluster::transactions::PARTITIONS_PER_REQUEST;
 use crate::plan::loss::{DeletedHead, LossAccount, OfflineReplica, SplitTransaction, Unchecked};
 use crate::plan::{AdminLoss, KeyChange, share_of};
@@ -38,7 +38,7 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
     if loss.entries.is_empty() {
         return;
     }
-    let running: BTreeSet<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
+
     // A replica in an offline log dir does not fetch, so it cannot stay in the ISR of a partition that has a leader.
     let suspects = metadata.partitions.values().flat_map(|known| {
         let is_well = |id: &&i32| known.isr.contains(id) && !known.offline.contains(id);
@@ -46,7 +46,7 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
     });
     let suspects: BTreeSet<i32> = suspects.copied().collect();
     let mut dirs = BTreeMap::new();
-    for broker in suspects.intersection(&running) {
+    for broker in suspects.iter().filter(|id| metadata.is_online(**id)) {
         // Without an answer, the controller's list of offline replicas still counts.
         let reports = client.log_dirs(*broker).await.unwrap_or_default();
         dirs.insert(*broker, BrokerDirs::of(reports));
@@ -59,7 +59,7 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
             continue;
         };
         let offline = known.replicas.iter().filter_map(|broker| {
-            let broker_running = running.contains(broker);
+            let broker_running = metadata.is_online(*broker);
             let dirs = dirs.get(broker);
             let is_offline = !broker_running
                 || known.offline.contains(broker)
@@ -398,14 +398,13 @@ pub(crate) async fn leader_logs(
         Some(since) => client.first_since(leader, Timestamp(since), partitions).await?,
         None => BTreeMap::new(),
     };
-    let ends = client.offsets(leader, OffsetSpec::LogEnd, partitions).await?;
+    let ends = client.known_offsets(leader, OffsetSpec::LogEnd, partitions).await?;
     let start = if is_tiered { OffsetSpec::LogStart } else { OffsetSpec::LocalLogStart };
-    let starts = client.offsets(leader, start, partitions).await?;
+    let starts = client.known_offsets(leader, start, partitions).await?;
     let sizes = sizes(client, leader).await?;
     let log = |partition: &TopicPartition| {
-        let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| answers.get(partition)?.ok()?;
-        let start = offset(&starts)?;
-        let end = offset(&ends)?;
+        let start = *starts.get(partition)?;
+        let end = *ends.get(partition)?;
         // The count is an upper bound, so it is all records unless the search has shown less.
         let first_kept = if since.is_some() { firsts.get(partition)?.latest(end).unwrap_or(end) } else { start };
         Some((partition.clone(), ReportedLeaderLog { start, end, bytes: *sizes.get(partition)?, first_kept }))
@@ -455,11 +454,11 @@ async fn by_producers(client: &Client, leader: i32, partitions: &[TopicPartition
 /// Unlike the list of producers, the last stable offset needs neither Kafka 2.8 nor the right to read the topic.
 async fn by_stable_offsets(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
     // In the other order, records that arrive between the two requests would look like a transaction.
-    let ends = client.offsets(leader, OffsetSpec::HighWatermark, partitions).await.unwrap_or_default();
+    let ends = client.known_offsets(leader, OffsetSpec::HighWatermark, partitions).await.unwrap_or_default();
     let stable = client.last_stable_offsets(leader, partitions).await.unwrap_or_default();
     let known = stable.into_iter().filter_map(|(partition, answer)| {
         let first_offset = answer.ok()??;
-        let is_open = first_offset < ends.get(&partition)?.ok()??;
+        let is_open = first_offset < *ends.get(&partition)?;
         Some((partition.to_string(), is_open.then_some(SplitTransaction { first_offset, producer_id: None })))
     });
     known.collect()

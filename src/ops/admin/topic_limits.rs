@@ -12,7 +12,7 @@ use super::loss::{ChangedSettings, ConfigChangeLoss, has_policy};
 use super::unread_records::group_commits;
 use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, ConfigResource, OffsetSpec};
 use crate::context::clock;
-use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, SettingsTable};
+use crate::metadata::{ConfigKey, ConfigLevels, ConfigSource, SettingsTable};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{DeletionStart, GroupLag, LowerLimit};
 use crate::plan::preflight::agreed;
@@ -79,8 +79,8 @@ async fn measure(client: &Client, topic: &str) -> Option<Vec<BytesByAge>> {
 
 async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition]) -> Option<Vec<BytesByAge>> {
     let oldest = client.timestamps(leader, OffsetSpec::Since(0), partitions).await.ok()?;
-    let starts = client.offsets(leader, OffsetSpec::LocalLogStart, partitions).await.ok()?;
-    let ends = client.offsets(leader, OffsetSpec::LogEnd, partitions).await.ok()?;
+    let starts = client.known_offsets(leader, OffsetSpec::LocalLogStart, partitions).await.ok()?;
+    let ends = client.known_offsets(leader, OffsetSpec::LogEnd, partitions).await.ok()?;
     let sizes = sizes(client, leader).await.ok()?;
     let now = clock::now().0;
     let mut firsts = Vec::new();
@@ -92,9 +92,9 @@ async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition])
     }
     let mut logs = Vec::new();
     for partition in partitions {
-        let end = ends.get(partition)?.ok()??;
+        let end = *ends.get(partition)?;
         let records_from = |first: Offset| first.min(end).0.abs_diff(end.0);
-        let records = records_from(starts.get(partition)?.ok()??);
+        let records = records_from(*starts.get(partition)?);
         let bytes = *sizes.get(partition)?;
         if records == 0 || bytes == 0 {
             continue;
@@ -160,8 +160,8 @@ async fn ask_leader(
     settings: &ChangedSettings<'_>,
     needs_ages: bool,
 ) -> Result<LeaderExtents, ClientError> {
-    let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions).await?;
-    let ends = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await?;
+    let starts = client.known_offsets(leader, OffsetSpec::LogStart, &partitions).await?;
+    let ends = client.known_offsets(leader, OffsetSpec::HighWatermark, &partitions).await?;
     let first_times =
         if needs_ages { client.timestamps(leader, OffsetSpec::Since(0), &partitions).await? } else { BTreeMap::new() };
     // Brokers do not report the size of the data in remote storage.
@@ -169,8 +169,8 @@ async fn ask_leader(
         if settings.lowers(SIZE) && !settings.is_tiered() { sizes(client, leader).await? } else { BTreeMap::new() };
     let now = clock::now();
     let logs = partitions.into_iter().filter_map(|partition| {
-        let start = starts.get(&partition)?.ok()??;
-        let high_watermark = ends.get(&partition)?.ok()??;
+        let start = *starts.get(&partition)?;
+        let high_watermark = *ends.get(&partition)?;
         let age_ms = if start < high_watermark {
             first_times.get(&partition).map(|first| now.0.abs_diff(first.0.min(now.0)))
         } else {
@@ -243,14 +243,7 @@ pub(super) async fn resolve_inherited(
 
 /// Returns the value of `key` that a broker's reported `properties` give a topic. Kafka's default is no evidence.
 fn inherited_from(properties: &BTreeMap<String, String>, key: &ConfigKey) -> Option<String> {
-    let levels = ConfigLevels {
-        told: None,
-        image: None,
-        broker_id: None,
-        named: None,
-        server_properties: properties,
-        moment: ConfigPhase::Running,
-    };
+    let levels = ConfigLevels { server_properties: properties, ..ConfigLevels::default() };
     let settings = SettingsTable::new(&levels, BTreeMap::new(), BTreeMap::new()).of("");
     let setting = settings.into_iter().find(|setting| setting.name == key.topic)?.in_force;
     (setting.source != ConfigSource::Default).then_some(setting.value)

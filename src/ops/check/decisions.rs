@@ -37,8 +37,7 @@ pub(crate) struct OpenDecisions {
 impl OpenDecisions {
     /// Returns `None` if no stored plan covers these log dirs. `now` has the current names and sizes.
     pub(super) fn of(context: &Context, host: &Host, now: &RecoveryPlan) -> Option<Self> {
-        let dir = context.settings.state_dir.as_ref()?;
-        let store = PlanStore::new(&dir.value);
+        let store = PlanStore::new(context.state_path()?);
         let mut outlines = store.outlines(&host.log_dirs).take(MAX_PLANS).peekable();
         outlines.peek()?;
         // The partitions that no newer plan has covered. None covers the metadata log.
@@ -137,7 +136,7 @@ pub(super) fn confirmed_cuts(host: &Host, scan: &RecoveryPlan, loss: &mut LossAc
     scan.partitions()
         .flat_map(|log| &log.findings)
         .find(|finding| has_lost_tail(finding) && finding.severity == Severity::Loss)?;
-    let store = PlanStore::new(&host.context().settings.state_dir.as_ref()?.value);
+    let store = PlanStore::new(host.context().state_path()?);
     // A broker that has run since, and an undo, have changed one of these offsets.
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
     let mut decided = BTreeSet::new();

@@ -17,7 +17,6 @@ use crate::check::{CheckFacts, judge_rules};
 use crate::client::KafkaError;
 use crate::context::clock;
 use crate::engine::Reading;
-use crate::format::file_name::DirName;
 use crate::host::encoding::hidden_settings;
 use crate::host::findings::add_denials;
 use crate::host::launch::BrokerService;
@@ -125,10 +124,8 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     facts.on_host = problems_on_host(host, &startup, plan);
     let partitions = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
     let with_findings = partitions.filter(|(_, log)| !log.findings.is_empty());
-    add_denials(
-        &mut facts.evidence.denials,
-        with_findings.map(|(dir, log)| (dir.path.as_path(), log.dir_name.as_str())),
-    );
+    let with_findings = with_findings.map(|(dir, log)| (dir.path.as_path(), log.dir_name.as_str()));
+    add_denials(&mut facts.evidence.denials, with_findings);
 
     let (leadership, effort) = match scan.reading {
         Reading::Structure => (Leadership::default(), Effort::Given),
@@ -369,11 +366,7 @@ fn free_space_state(startup: &StartupFacts) -> SourceState {
 
 /// A follower deletes the records that its leader lacks, so each running leader must have been compared with it.
 fn leaders_state(host: &Host, startup: &StartupFacts) -> SourceState {
-    let partitions = startup.logs().filter_map(|(_, log)| match &log.parsed {
-        DirName::Normal(partition) => Some(partition),
-        _ => None,
-    });
-    let partitions: Vec<_> = partitions.collect();
+    let partitions: Vec<_> = startup.logs().filter_map(|(_, log)| log.current_partition()).collect();
     if let Some(topic) = hidden_topic(host, &partitions) {
         return SourceState::missing(
             format!("The cluster does not describe topic {topic} to krescue, so its leaders were not asked."),

@@ -14,7 +14,6 @@ use crate::check::health::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, OngoingStartup, ProcessPhase,
 };
 use crate::disk::Volume;
-use crate::engine::AdminStore;
 use crate::host::Host;
 use crate::host::ports::is_dedicated_controller;
 use crate::observe::{CatchUp, ProcessIdentity, StartupHistory};
@@ -65,16 +64,19 @@ impl ProcessSample {
     /// Takes the sample. It runs the diagnoses and asks the cluster only if the broker is serving.
     pub(super) fn take(host: &Host, probe: &StartupProbe, check: Option<StartupCheck>, pressure: &[Pressure]) -> Self {
         let cluster_id = host.identity.cluster_id.as_deref();
-        let changes =
-            host.context().settings.state_dir.iter().flat_map(|dir| AdminStore::new(&dir.value).temporary_changes());
-        let mut settings: Vec<_> = changes
-            .filter(|change| change.plan.restore_request().is_none() || !change.plan.is_for_another(cluster_id))
-            .collect();
+        let mut settings = host.context().admin_store().map_or_default(|store| store.temporary_changes());
+        settings.retain(|change| change.plan.restore_request().is_none() || !change.plan.is_for_another(cluster_id));
         // A quota that was lowered is one setting, with its newest rate.
         settings.reverse();
         settings.dedup_by(|older, newer| {
             let is_quota = matches!(newer.plan.act, AdminAction::ProducerQuota { .. });
             is_quota && older.plan.restore_request() == newer.plan.restore_request()
+        });
+        let settings = settings.into_iter().rev().map(|change| EmergencySetting {
+            description: readable_description(&change.plan),
+            plan: change.hash,
+            since: Timestamp(change.since),
+            seen_at: clock::now(),
         });
         let startup = host.startup();
         let unreadable = host.unreadable_dirs(&startup);
@@ -96,16 +98,7 @@ impl ProcessSample {
             catch_up: None,
             cluster: None,
             login_offer: host.login_offer(),
-            emergency_settings: settings
-                .iter()
-                .rev()
-                .map(|change| EmergencySetting {
-                    plan: change.hash.clone(),
-                    since: Timestamp(change.since),
-                    seen_at: clock::now(),
-                    description: readable_description(&change.plan),
-                })
-                .collect(),
+            emergency_settings: settings.collect(),
             diagnosed: DiagnosisRun::default(),
         };
         if !sample.facts(probe).is_serving() {

@@ -22,7 +22,6 @@ use crate::check::verdict::{Label, StartVerdict, StartupImpact, is_unreadable};
 use crate::check::{CheckFacts, judge};
 use crate::engine::{DraftPlan, PlanHandle, Reading, read_follower_logs};
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
-use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{Host, HostAccess, Network, WhileRunning, has_problems};
 use crate::ops::cluster::missing::MissingRecords;
@@ -36,7 +35,7 @@ use crate::ops::startup::probe::{StartupProbe, probe_startup, starting_process};
 use crate::ops::volumes::pressure::{pressures, pressures_after_startup};
 use crate::ops::{Exit, OpError};
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupFacts, crash_cost, dir_reads};
+use crate::plan::preflight::{Problem, ProblemKind, StartupFacts, crash_cost, dir_reads};
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::repair_options::PartitionRepairs;
 use crate::route;
@@ -238,10 +237,6 @@ pub(crate) fn check_rules(host: &Host) -> HostReport {
 
 /// Checks a broker. It runs the preflight rules, scans or lists the partitions, samples a running process, and chooses
 /// the next step. `observer` gets the report as it grows, so a front end can show it early.
-///
-/// # Errors
-///
-/// The scan failed or was cancelled, or `observer` returned an error.
 pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObserver) -> Result<CheckedHost, OpError> {
     let context = host.context();
     let startup = host.startup();
@@ -337,11 +332,8 @@ fn with_answer_of_peers(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) ->
         diagnoses: unasked.diagnoses.clone(),
         ..gather::first_facts(host)
     };
-    gather::add_scan(
-        &mut facts,
-        &Books { context: host.context(), host, inventory: Inventory::of(host, &startup) },
-        listing,
-    );
+    let books = Books { context: host.context(), host, inventory: Inventory::of(host, &startup) };
+    gather::add_scan(&mut facts, &books, listing);
     Some(facts)
 }
 
@@ -407,7 +399,7 @@ fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> {
 fn checkpointed_ends(facts: &StartupFacts) -> HashMap<&TopicPartition, Offset> {
     let mut ends = HashMap::new();
     for dir in &facts.dirs {
-        let marks = high_watermarks(dir);
+        let marks = dir.offset_checkpoint(HIGH_WATERMARK_CHECKPOINT);
         for log in dir.logs() {
             if let DirName::Normal(partition) = &log.parsed {
                 let mark = marks.as_ref().and_then(|marks| marks.get(partition));
@@ -416,11 +408,6 @@ fn checkpointed_ends(facts: &StartupFacts) -> HashMap<&TopicPartition, Offset> {
         }
     }
     ends
-}
-
-fn high_watermarks(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
-    let checkpoint = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == HIGH_WATERMARK_CHECKPOINT)?;
-    OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()
 }
 
 /// The results that make a check exit with [`Exit::Findings`].

@@ -294,7 +294,7 @@ fn last_job(host: &Host) -> Option<String> {
 }
 
 fn bans_file(host: &Host) -> Option<PathBuf> {
-    let state_dir = &host.context().settings.state_dir.as_ref()?.value;
+    let state_dir = host.context().state_path()?;
     let dirs = &host.log_dirs;
     let id = crc32c(dirs.first()?.as_os_str().as_bytes());
     let is_outside = dirs.iter().all(|dir| !state_dir.starts_with(dir));

@@ -5,7 +5,7 @@
 
 use super::sampler::ReplicaScope;
 use crate::client::{Client, FirstSince};
-use crate::engine::{ActiveChange, AdminStore};
+use crate::engine::ActiveChange;
 use crate::observe::cluster::{BrokerVolume, LagCause, ReplicaRow};
 use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::admin::facts::topic_values;
@@ -134,7 +134,7 @@ fn code_of(cause: &LagCause) -> Option<&'static str> {
 async fn for_temporary_change(admin: ClusterAdmin<'_>, report: &ReplicaReport) -> Option<NextStep> {
     let context = admin.context;
     let client = admin.client;
-    let store = AdminStore::new(&context.settings.state_dir.as_ref()?.value);
+    let store = context.admin_store()?;
     let mut ours = store.temporary_changes();
     ours.retain(|change| change.plan.cluster_id == report.sample.metadata.cluster_id);
     let change = ours.iter().rfind(|change| change.plan.keep_request().is_some())?.clone();

@@ -1,14 +1,14 @@
 //! Queries running brokers for the high watermarks, log start offsets and configs of this host's partitions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::connection::runtime;
 use super::{HostBroker, LiveClient, live_client};
 use crate::client::{
     Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient, topic_names,
 };
+use crate::host::Host;
 use crate::host::topics::topics_on_disk;
-use crate::host::{Host, HostBrokerState};
 use crate::metadata::{ConfigKey, ConfigSource, ReportedConfig};
 use crate::ops::retention::ReportedSettings;
 use crate::ops::retention::evidence::CONFLUENT_TIER_ENABLE;
@@ -85,14 +85,6 @@ impl ReportedLogs {
             None => format!("this host's broker, queried at {at}"),
         }
     }
-
-    pub(crate) fn partitions_with_log_start(&self) -> BTreeSet<TopicPartition> {
-        self.log_starts.keys().cloned().collect()
-    }
-
-    pub(crate) fn topics_with_configs(&self) -> BTreeSet<String> {
-        self.settings.keys().cloned().collect()
-    }
 }
 
 /// Queries this host's broker, because log start offsets and inherited configs differ between brokers.
@@ -107,8 +99,7 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
     let at = clock::now();
     let topics = Vec::from_iter(topics_on_disk(&host.log_dirs));
     // For a stopped broker, the list of brokers is enough.
-    let metadata =
-        client.metadata(Some(if host.broker_state == HostBrokerState::Down { &[] } else { &topics })).await?;
+    let metadata = client.metadata(Some(if host.broker_state.is_down() { &[] } else { &topics })).await?;
     if let (Some(ours), Some(theirs)) = (&own.cluster_id, &metadata.cluster_id)
         && ours != theirs
     {
@@ -116,9 +107,8 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         return Err(OpError::failed(text).code(ErrorCode::ClusterMismatch));
     }
     if let Some(reason) = client.unconfirmed() {
-        return Err(
-            OpError::failed(format!("the cluster cannot be confirmed: {reason}")).code(ErrorCode::ClusterMismatch)
-        );
+        let text = format!("the cluster cannot be confirmed: {reason}");
+        return Err(OpError::failed(text).code(ErrorCode::ClusterMismatch));
     }
     let id = own.node_id;
     let mut logs = ReportedLogs {
@@ -131,7 +121,7 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         uploads: BTreeMap::new(),
         transactions: ReportedTransactions::default(),
     };
-    if host.broker_state == HostBrokerState::Down || !metadata.is_online(id) {
+    if host.broker_state.is_down() || !metadata.is_online(id) {
         if own.cluster_id.is_none() || metadata.cluster_id.is_none() {
             return Err(OpError::failed(
                 "the cluster id of these log dirs or of the cluster is unknown, so the cluster may be a different one",
@@ -152,20 +142,14 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
     for (leader, mut partitions) in metadata.by_leader() {
         partitions.retain(|partition| own.binary_search(partition).is_ok());
         // If a leader does not answer, the checkpoint files are used for its partitions.
-        logs.high_watermarks.extend(known(client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await));
+        let high_watermarks = client.known_offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
+        logs.high_watermarks.extend(high_watermarks.unwrap_or_default());
     }
-    logs.log_starts.extend(known(client.offsets(id, OffsetSpec::LocalLogStart, &own).await));
+    logs.log_starts = client.known_offsets(id, OffsetSpec::LocalLogStart, &own).await.unwrap_or_default();
     logs.transactions = ReportedTransactions::ask(client, &metadata, id, &own).await;
     (logs.settings, logs.refused) = settings(client, id, &topic_names(&own)).await?;
     ask_uploads(client, host, &mut logs).await;
     Ok(logs)
-}
-
-type Answers = BTreeMap<TopicPartition, crate::client::OffsetResult>;
-
-fn known(answers: Result<Answers, ClientError>) -> impl Iterator<Item = (TopicPartition, Offset)> {
-    let answers = answers.unwrap_or_default().into_iter();
-    answers.filter_map(|(partition, answer)| Some((partition, answer.ok()??)))
 }
 
 type Settings = (ReportedSettings, BTreeMap<String, KafkaError>);
@@ -194,8 +178,7 @@ async fn settings(client: &Client, id: i32, topics: &[String]) -> Result<Setting
     let mut reported = ReportedSettings::new();
     let mut refused = BTreeMap::new();
     for some in topics.chunks(TOPICS_PER_REQUEST) {
-        let resources = some.iter().cloned().map(ConfigResource::Topic);
-        let resources: Vec<_> = resources.collect();
+        let resources: Vec<_> = some.iter().cloned().map(ConfigResource::Topic).collect();
         for (resource, entries) in client.configs(Recipient::Broker(id), &resources, &keys).await? {
             let ConfigResource::Topic(topic) = resource else {
                 continue;

@@ -14,7 +14,7 @@ use super::offline::location_options;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::context::clock;
 use crate::disk::{DeletedSegment, FileStat, LogDirListing, Storage};
-use crate::engine::{AdminStore, Save};
+use crate::engine::Save;
 use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::host::Host;
@@ -25,7 +25,7 @@ use crate::ops::offline::planning_options;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::cleanup::CleanupGoal;
 use crate::plan::loss::{LossAccount, RecordState};
-use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStore, Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStore, Problem, ProblemKind, stop_problem};
 use crate::present::deleted::{
     DeletedTopics, QuarantinedCopies, RemovedSegments, lowered_retention, pending_retention,
 };
@@ -49,9 +49,8 @@ pub(crate) fn diagnose_deleted(context: &Context, host: &Host, image: Option<&Me
 /// Returns the problem of a stop that would destroy removed segments.
 pub(crate) fn removed_before_stop(context: &Context, host: &Host) -> Option<Problem> {
     let found = removed_segments(context, host, host.topics().image.as_deref())?.diagnosis();
-    let problem =
-        Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, &found.reason).next(found.step_text());
-    (found.harm == Harm::Loss).then(|| Problem { kind: ProblemKind::Other("stop"), ..problem.severity(Severity::Loss) })
+    let problem = stop_problem(FindingCode::SegmentMissing, Severity::Loss, &found.reason).next(found.step_text());
+    (found.harm == Harm::Loss).then_some(problem)
 }
 
 /// Finds the segments that were removed from the disk, but that the running broker still serves from open files.
@@ -145,7 +144,7 @@ fn command_for(context: &Context, topics: &BTreeSet<String>) -> String {
 }
 
 fn copies(context: &Context, segments: &[DeletedSegment]) -> QuarantinedCopies {
-    let saves: Vec<_> = context.settings.state_dir.iter().flat_map(|dir| Save::list(&dir.value)).collect();
+    let saves = context.state_path().map_or_default(Save::list);
     let state = |save: &Save| segments.iter().map(|segment| save.is_current(segment)).min().flatten();
     match saves.iter().filter_map(|save| Some((state(save)?, &save.dir))).max() {
         None => QuarantinedCopies::None,
@@ -177,15 +176,14 @@ pub(crate) fn ends_deleted_topic(context: &Context, host: &Host, request: &Reque
 /// keeps. That segment is either `.deleted` and unsaved, or waits for Kafka's next retention check.
 fn diagnose_lowered_retention(context: &Context, host: &Host, image: &MetadataImage) -> Option<Diagnosis> {
     let topics = host.current_topics();
-    let now = if context.now_given { context.now } else { clock::now() };
+    let now = context.current_time();
     let logs = topics.inspected.iter().flat_map(|log| &log.result);
     let limits = logs.flat_map(|log| &log.replayed.new_limits);
     let mut found = BTreeMap::new();
     let mut pending = None;
     for (at, limit) in limits.filter(|(at, _)| now.0.saturating_sub(at.0) < NEW_LIMIT_MS) {
         let is_time = limit.key == "retention.ms";
-        let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), host.version.version);
-        let config = config.without(host.config_edits());
+        let config = EffectiveConfig::in_effect(host, topics);
         let limit_of = |topic: &str| {
             let settings = config.of(topic).0;
             if is_time { settings.retention_ms.value } else { settings.retention_bytes.value }
@@ -231,10 +229,9 @@ fn diagnose_lowered_retention(context: &Context, host: &Host, image: &MetadataIm
 
 /// Checks whether an applied plan names `topic`. The operator has confirmed its loss.
 fn is_own_change(context: &Context, topic: &str) -> bool {
-    let Some(state_dir) = &context.settings.state_dir else {
+    let Some(store) = context.admin_store() else {
         return false;
     };
-    let store = AdminStore::new(&state_dir.value);
     // A lasting change stays saved, and must not hide someone else's later one.
     store
         .active_changes()
@@ -257,8 +254,7 @@ pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -
     if !host.broker_state.is_down() || missing.peek().is_none() && !lacks_metadata {
         return None;
     }
-    let state_dir = host.context().settings.state_dir.iter();
-    let saves: Vec<_> = state_dir.flat_map(|dir| Save::list(&dir.value)).collect();
+    let saves = host.context().state_path().map_or_default(Save::list);
     let is_replicated = |name: &str| {
         let state = host.topics().image.as_ref()?.partition(DirName::parse(name).partition()?)?;
         Some(state.has_other_in_sync(host.node_id()?))
@@ -286,6 +282,5 @@ pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -
     let text = format!("The quarantine has removed segments of {}.", topic_list(commands.keys().copied()));
     let commands = commands.into_values().collect::<Vec<_>>().join(" && ");
     let next = format!("Copy the saved segments back, give them to the broker's user, and check again: {commands}");
-    let problem = Problem::new(FindingCode::ManualStep, StartupEffect::Nothing, text);
-    Some((Problem { kind: ProblemKind::CopyBack, ..problem.severity(Severity::Warning).next(next) }, partitions))
+    Some((Problem::warning(FindingCode::ManualStep, text).kind(ProblemKind::CopyBack).next(next), partitions))
 }

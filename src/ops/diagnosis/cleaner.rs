@@ -56,8 +56,7 @@ fn disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     if facts.pid.and_then(cleaner_threads) > Some(0) {
         return None;
     }
-    let config = EffectiveConfig::new(&host.candidate, host.current_topics(), host.node_id(), host.version.version)
-        .without(host.config_edits());
+    let config = EffectiveConfig::in_effect(host, host.current_topics());
     let settings = config.broker_settings_with_prefix("log.cleaner.");
     let (key, value) = [("log.cleaner.enable", "false"), ("log.cleaner.threads", "0")]
         .into_iter()

@@ -24,9 +24,10 @@ use crate::host::last_run::modified_at;
 use crate::metadata::{MetadataImage, PartitionImage};
 use crate::observe::container_engine::refresh_output;
 use crate::observe::server_log::{ErrorCauseKind, LogLevel, LoggedError, Symptoms};
-use crate::observe::{ProcessIdentity, server_log_of};
+use crate::observe::server_log_of;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::deleted::diagnose_deleted;
+use crate::ops::startup::probe::process_start;
 use crate::ops::verify::diagnose_unchecked;
 use crate::ops::{Context, DataOrigin, clock};
 use crate::plan::preflight::{CheckSource, CheckSources, SourceState};
@@ -82,9 +83,8 @@ pub(crate) struct RunningFacts<'a> {
 
 impl<'a> RunningFacts<'a> {
     fn read(context: &'a Context, host: &'a Host) -> Self {
-        let proc = Path::new("/proc");
         let pid = host.broker_state.pid();
-        let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
+        let log_file = pid.and_then(|pid| server_log_of(Path::new("/proc"), pid).ok()?);
         let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|path| path.is_file()).cloned());
         let log_file = log_file.inspect(|file| refresh_output(file));
         let (log, log_state) = read_log(host, log_file.as_deref());
@@ -92,7 +92,7 @@ impl<'a> RunningFacts<'a> {
             context,
             host,
             pid,
-            started_at: pid.and_then(|pid| ProcessIdentity::of(proc, pid)?.began_ms(proc)).map(Timestamp),
+            started_at: process_start(host),
             now: clock::now(),
             log,
             log_state,
@@ -104,17 +104,14 @@ impl<'a> RunningFacts<'a> {
 
     /// Asks the cluster. Returns `None` if it does not answer in time.
     fn ask<T>(&self, question: impl AsyncFnOnce(&BlockingClient) -> Option<T>) -> Option<T> {
-        let live = client(self.host)?;
+        let live = BlockingClient::of_host(self.host).ok()?;
         live.run(async { tokio::time::timeout(ASK_TIMEOUT, question(&live)).await.ok()? })
     }
 
     /// Returns the topic, the number and the state of each partition with a replica on this broker.
     fn own_partitions(&self) -> impl Iterator<Item = (&str, i32, &PartitionImage)> {
         let node = self.host.node_id();
-        let topics = self.image.iter().flat_map(|image| image.topics());
-        let all = topics.flat_map(|(name, topic)| {
-            topic.partitions.numbered().iter().map(move |(number, state)| (name, *number, state))
-        });
+        let all = self.image.iter().flat_map(|image| image.partitions());
         all.filter(move |(_, _, state)| node.is_some_and(|id| state.replicas.contains(&id)))
     }
 
@@ -143,10 +140,6 @@ fn read_log(host: &Host, file: Option<&Path>) -> (Symptoms, SourceState) {
             (of_journal().unwrap_or_default(), SourceState::missing(text, rights::access_advice()))
         }
     }
-}
-
-fn client(host: &Host) -> Option<BlockingClient> {
-    BlockingClient::of_host(host).ok()
 }
 
 /// Returns when the active segment of a partition dir was last written.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{RunningFacts, client, last_write};
+use super::{RunningFacts, last_write};
 use crate::check::health::controller::{ControllerAnswer, MAX_SILENCE_SECONDS, NoLeaderView, QuorumFacts};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::context::clock;
@@ -19,6 +19,7 @@ use crate::host::ports::{Ports, controllers, is_dedicated_controller, voter_addr
 use crate::observe::ProcessIdentity;
 use crate::observe::cluster::Quorum;
 use crate::ops::DataOrigin;
+use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::planning_options;
 use crate::ops::quorum::VoterClients;
 use crate::ops::startup::catch_up::metadata_dir;
@@ -101,11 +102,9 @@ pub(super) fn leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let image = facts.image.as_ref().filter(|image| facts.now.0.saturating_sub(image.timestamp.0) <= MAX_AGE_MS)?;
     let mut names = Vec::new();
     let mut down = BTreeSet::new();
-    for (name, topic) in image.topics() {
-        for (number, state) in topic.partitions.numbered().iter().filter(|(_, state)| state.leader.is_none()) {
-            names.push(format!("{name}-{number}"));
-            down.extend(state.leader_candidates().iter().copied().filter(|id| facts.is_down(*id)));
-        }
+    for (topic, number, state) in image.partitions().filter(|(_, _, state)| state.leader.is_none()) {
+        names.push(format!("{topic}-{number}"));
+        down.extend(state.leader_candidates().iter().copied().filter(|id| facts.is_down(*id)));
     }
     let count = Some(names.len() as u64).filter(|count| *count > 0)?;
     let awaited = (!down.is_empty()).then(|| format!(" The cluster waits for {}.", brokers(down)));
@@ -191,7 +190,7 @@ fn ask_controller(host: &Host) -> Option<Result<Quorum, NoActiveController>> {
 
 /// Returns `None` if the broker itself gives no answer, or refuses the request.
 pub(crate) fn ask_through_broker(host: &Host) -> Option<Result<Quorum, NoActiveController>> {
-    let live = client(host)?;
+    let live = BlockingClient::of_host(host).ok()?;
     live.run(async {
         tokio::time::timeout(ANSWER_TIMEOUT, live.client.metadata(Some(&[]))).await.ok()?.ok()?;
         let answer = tokio::time::timeout(ANSWER_TIMEOUT, live.client.quorum()).await;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::engine::{AdminStore, Confirmed, JobOutcome, JobState, PlanStore};
+use crate::engine::{Confirmed, JobOutcome, JobState, PlanStore};
 use crate::host::Host;
 use crate::metadata::MetadataImage;
 use crate::ops::clock;
@@ -39,7 +39,7 @@ pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
         if !is_newest || job.undoes.is_some() || job.confirmed != Confirmed::YesToAll {
             return None;
         }
-        let store = PlanStore::new(&context.settings.state_dir.as_ref()?.value);
+        let store = PlanStore::new(context.state_path()?);
         let account = store.saved_loss(&job.plan)?;
         let lost =
             account.entries.iter().filter(|entry| matches!(entry.cause, LossCause::Plan | LossCause::AlreadyLost));
@@ -64,8 +64,7 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
         return Vec::new();
     }
     let options = planning_options(facts.context);
-    let state_dir = facts.context.settings.state_dir.iter();
-    let mut changes: Vec<_> = state_dir.flat_map(|dir| AdminStore::new(&dir.value).temporary_changes()).collect();
+    let mut changes = facts.context.admin_store().map_or_default(|store| store.temporary_changes());
     changes.retain(|change| !change.plan.is_for_another(facts.host.identity.cluster_id.as_deref()));
     // A change that a later one of the same topic or client has overwritten still counts as active, because restoring
     // the later one brings it back.

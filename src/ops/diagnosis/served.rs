@@ -25,6 +25,7 @@ use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::leaders::groups::{compare_commits, has_recent_cut};
 use crate::ops::leaders::next_step::after_groups;
+use crate::ops::metadata::forgotten_text;
 use crate::ops::offline::{planning_options, repeated_options};
 use crate::ops::prescan::list_segments;
 use crate::ops::{DataOrigin, clock};
@@ -186,11 +187,7 @@ fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     if topics.is_empty() || node.records.state.was_migrated() {
         return None;
     }
-    let reason = format!(
-        "The metadata log shows neither the creation nor the deletion of {}. Kafka has renamed their partitions to \
-         -stray, where the records still are.",
-        topic_list(topics.into_iter())
-    );
+    let reason = forgotten_text(&topic_list(topics.into_iter()));
     let step = format!("Stop the broker, and keep the -stray dirs. Then run {}.", CommandLine::metadata_check());
     Some(Diagnosis::new("metadata_log", Harm::Loss, reason, step))
 }

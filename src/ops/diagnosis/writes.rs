@@ -11,6 +11,7 @@ use crate::metadata::PartitionImage;
 use crate::observe::server_log::{RefusedWrites, Symptoms};
 use crate::ops::Context;
 use crate::ops::admin::kafka_options;
+use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::repeated_options;
 use crate::plan::preflight::min_isr_of;
 use crate::present::replication::{Shortfall, alter_topics, appends_fail, writes_refused};
@@ -28,7 +29,7 @@ pub(super) fn refused(facts: &RunningFacts<'_>, causes: &[FollowerCause]) -> Opt
     let min_isr = refusals.first()?.min_isr;
     let state = facts.image.as_ref().and_then(|image| image.partition(first));
     let shortfall = state.map_or(Shortfall::Unknown, |state| shortfall(facts, state));
-    let bootstrap = super::client(facts.host).map(|client| client.bootstrap());
+    let bootstrap = BlockingClient::of_host(facts.host).ok().map(|client| client.bootstrap());
     let connection = kafka_options(facts.context, bootstrap.as_deref().unwrap_or("HOST:PORT"));
     let lower = lower(&connection, &partitions, state.map_or(1, |state| state.isr.len()));
     let mut found = writes_refused(&partitions, min_isr, shortfall, &lower);
@@ -105,14 +106,9 @@ pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
         return None;
     }
     // `status` queries no broker, and the stored ISRs are old. It counts what fails even with all peers in sync.
-    let own = image.topics().flat_map(|(topic, known)| {
-        let assignments = known.partitions.values().map(|partition| &partition.replicas);
-        assignments.filter(|replicas| replicas.contains(&id)).map(move |replicas| PartitionReplication {
-            topic,
-            has_leader: replicas.len() > 1,
-            replicas: replicas.len(),
-            in_sync: replicas.len() - 1,
-        })
+    let own = image.partitions().filter(|(_, _, state)| state.replicas.contains(&id)).map(|(topic, _, state)| {
+        let replicas = state.replicas.len();
+        PartitionReplication { topic, has_leader: replicas > 1, replicas, in_sync: replicas - 1 }
     });
     Some(Refusals::count(own, image, configured_min_isr(host)))
 }

@@ -217,10 +217,10 @@ fn order_for(metadata: &ClusterMetadata, known: &PartitionMetadata, election: &E
 
 /// Returns the saved orders that are still changed. One that an operator has changed since is left alone.
 pub(super) fn changed_orders(context: &Context, metadata: &ClusterMetadata) -> Result<Vec<ReplicaOrder>, OpError> {
-    let Some(dir) = &context.settings.state_dir else {
+    let Some(store) = context.admin_store() else {
         return Ok(Vec::new());
     };
-    let mut orders = AdminStore::new(&dir.value).orders(metadata.cluster_id.as_deref())?;
+    let mut orders = store.orders(metadata.cluster_id.as_deref())?;
     orders.retain(|order| order.original != order.temporary && has_order(metadata, order, &order.temporary));
     Ok(orders)
 }

@@ -78,16 +78,15 @@ pub(super) async fn offsets_on(
     start: OffsetSpec,
     partitions: &[TopicPartition],
 ) -> BTreeMap<TopicPartition, FollowerLog> {
-    let Ok(starts) = client.offsets(broker, start, partitions).await else {
+    let Ok(starts) = client.known_offsets(broker, start, partitions).await else {
         return BTreeMap::new();
     };
-    let ends = client.offsets(broker, OffsetSpec::LogEnd, partitions).await;
-    let logs = ends.unwrap_or_default().into_iter();
-    logs.filter_map(|(partition, end)| {
-        let log = FollowerLog::between(starts.get(&partition)?.ok()??, end.ok()??);
-        Some((partition, log))
-    })
-    .collect()
+    let ends = client.known_offsets(broker, OffsetSpec::LogEnd, partitions).await;
+    let logs = ends.unwrap_or_default().into_iter().filter_map(|(partition, end)| {
+        let start = *starts.get(&partition)?;
+        Some((partition, FollowerLog::between(start, end)))
+    });
+    logs.collect()
 }
 
 /// Returns a broker's logs, each with the reason if its epochs are missing. A round asks about all of them at once.

@@ -91,8 +91,7 @@ pub(crate) async fn apply(
         at: at.clone(),
     });
     if let Err(error) = store.add_resets(cluster, resets.collect()) {
-        let error = OpError::from(error).in_one_line();
-        (done.left).push(format!("the reset could not be recorded: {error}"));
+        done.left.push(format!("the reset could not be recorded: {}", OpError::from(error)));
     }
     done
 }

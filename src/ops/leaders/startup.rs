@@ -116,8 +116,7 @@ impl Leadership {
         let Some(id) = host.node_id() else {
             return this;
         };
-        let logs = (facts.dirs.iter())
-            .flat_map(|dir| dir.logs().map(|log| (log.dir_name.as_str(), dir.was_closed_by_kafka(facts.version))));
+        let logs = facts.logs().map(|(dir, log)| (log.dir_name.as_str(), dir.was_closed_by_kafka(facts.version)));
         let broker = Broker { id, context, host, facts, on_disk: logs.collect() };
         let (leaderless, answers) = match host.cluster() {
             Some(cluster) => broker.ask_brokers(cluster),
@@ -252,8 +251,7 @@ fn problem(kind: ProblemKind, severity: Severity, (text, next): (String, String)
         ProblemKind::LastCopy => FindingCode::LastInSyncCopy,
         _ => FindingCode::OtherReplicas,
     };
-    let problem = Problem::new(code, StartupEffect::Nothing, text);
-    Problem { kind, ..problem.severity(severity).next(next) }
+    Problem::new(code, StartupEffect::Nothing, text).kind(kind).severity(severity).next(next)
 }
 
 impl Broker<'_> {
@@ -347,17 +345,13 @@ impl Broker<'_> {
     fn without_brokers(&self) -> Vec<Leaderless> {
         let shared = |image: &MetadataImage, is_current: bool| {
             let mut found = Vec::new();
-            for (topic, of_topic) in image.topics() {
-                let partitions = of_topic.partitions.numbered().iter();
-                for (number, state) in partitions.filter(|(_, state)| self.is_shared(&state.replicas)) {
-                    let role = match self.role(&state.isr, &state.elr, &state.last_known_elr) {
-                        _ if !is_current => Role::Unknown,
-                        Role::Follower if state.leader.is_some() => continue,
-                        role => role,
-                    };
-                    let partition = TopicPartition::new(topic, *number);
-                    found.push(self.leaderless(partition, &state.replicas, role));
-                }
+            for (topic, number, state) in image.partitions().filter(|(_, _, state)| self.is_shared(&state.replicas)) {
+                let role = match self.role(&state.isr, &state.elr, &state.last_known_elr) {
+                    _ if !is_current => Role::Unknown,
+                    Role::Follower if state.leader.is_some() => continue,
+                    role => role,
+                };
+                found.push(self.leaderless(TopicPartition::new(topic, number), &state.replicas, role));
             }
             found
         };

@@ -228,10 +228,7 @@ pub(crate) fn read_backup(path: &Path) -> Result<Backup, OpError> {
 }
 
 /// Returns the backup whose restore loses less than `advice`, if this host has one.
-///
-/// # Errors
-///
-/// The log needs a rebuild, and this user may not list the backups.
+/// It fails if the log needs a rebuild, and this user may not list the backups.
 pub(crate) fn better_backup(
     context: &Context,
     node: &LocalNode,
@@ -267,14 +264,7 @@ pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFa
                 path.display()
             ),
         ),
-        None if !older.is_empty() => (
-            Severity::Loss,
-            format!(
-                "The metadata log shows neither the creation nor the deletion of {}. Kafka has renamed their partitions to \
-                 -stray, where the records still are.",
-                short_list(older, MAX_NAMED_TOPICS)
-            ),
-        ),
+        None if !older.is_empty() => (Severity::Loss, forgotten_text(&short_list(older, MAX_NAMED_TOPICS))),
         None if node.replicas.iter().all(|replica| replica.facts.is_stray) => (
             Severity::Warning,
             "Every partition dir is stray. Unless all topics were deleted, the metadata log was lost.".to_owned(),
@@ -283,6 +273,13 @@ pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFa
     };
     let problem = Problem::new(FindingCode::MetadataLog, StartupEffect::Nothing, text);
     Some(problem.severity(severity).next(format!("Run {}.", CommandLine::metadata_check())))
+}
+
+pub(crate) fn forgotten_text(topics: &str) -> String {
+    format!(
+        "The metadata log shows neither the creation nor the deletion of {topics}. Kafka has renamed their partitions \
+         to -stray, where the records still are."
+    )
 }
 
 /// Names the backup in a refusal that asks for another node's log, which is more current if it still exists.

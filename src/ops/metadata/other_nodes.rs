@@ -13,8 +13,8 @@ use crate::client::{Address, Client, Quorum, network};
 use crate::host::Host;
 use crate::host::connection::controller_client;
 use crate::host::metadata::{other_controllers, parsed};
-use crate::metadata::inspection::{LogEnd, read_from};
-use crate::metadata::{FoldFinding, MetadataImage, fold_dir};
+use crate::metadata::inspection::LogEnd;
+use crate::metadata::{FoldFinding, MetadataImage, fold_in_memory};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{KnownPartitions, LeaderMetadata, LocalNode, LogFiles, check_leader};
@@ -119,9 +119,7 @@ async fn ask_controller(
     let client = controller_client(context, &host.candidate, address)?;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let files = client.metadata_log(address, &node.cluster_id(), &quorum).await?;
-    let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
-    let read = |name: &str, position, count| read_from(&files, name, position, count);
-    let Ok(folded) = fold_dir(&names, Some(quorum.high_watermark), read);
+    let folded = fold_in_memory(&files, Some(quorum.high_watermark));
     // The files are copied as they are, so their records need not be known.
     let is_unknown = |finding: &FoldFinding| matches!(finding, FoldFinding::UnknownRecord { .. });
     let folded = folded.filter(|folded| folded.given_up.is_empty() && folded.findings.iter().all(is_unknown));

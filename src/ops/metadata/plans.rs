@@ -6,7 +6,6 @@
 //! The operator supplies the other inputs: a copy of the log, topic settings, and the *facts* of other nodes, which are
 //! the output of `metadata export` on each.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
@@ -23,7 +22,7 @@ use crate::host::candidate::real_path;
 use crate::host::identity::read_meta;
 use crate::host::metadata::{read_node, unreadable};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
+use crate::metadata::{ConfigKey, ConfigLevels, LogConfig};
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{
@@ -417,14 +416,7 @@ fn check_topic_configs(host: &Host) -> Result<(), OpError> {
                 return Err(invalid(given.line, cause));
             }
         }
-        let levels = ConfigLevels {
-            told: None,
-            image: None,
-            broker_id: None,
-            named: host.topics().named.get(topic),
-            server_properties: &BTreeMap::new(),
-            moment: ConfigPhase::Running,
-        };
+        let levels = ConfigLevels { named: host.topics().named.get(topic), ..ConfigLevels::default() };
         LogConfig::resolve(topic, &levels).map_err(|error| invalid(entry.line, error.to_string()))?;
     }
     Ok(())

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::client::{Address, Client, ClientError};
+use crate::client::{Address, ClientError};
 use crate::format::properties::Properties;
 use crate::mirror::{DetailRequest, FactFinding, MirrorClusterFacts, MirrorFacts, Thinning, client_properties};
 use crate::observe::mirror::{LiveRequest, read_details, read_live_facts};
-use crate::ops::cluster::connection::{BlockingClient, connector_of};
+use crate::ops::cluster::connection::{BlockingClient, LiveClient, connector_of};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::text::duration;
 use crate::settings::{read_client_properties, resolve_client_properties};
@@ -61,14 +62,10 @@ impl TimeBudget {
 /// in the MirrorMaker 2 configuration.
 pub(crate) fn connect(
     context: &Context,
-    alias: &str,
-    address: &str,
+    cluster: NamedCluster<'_>,
     mm2: Option<&Properties>,
-) -> Result<BlockingClient, OpError> {
-    BlockingClient::of(client_for(context, alias, address, mm2)?, "--cluster")
-}
-
-fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Properties>) -> Result<Client, OpError> {
+) -> Result<LiveClient, OpError> {
+    let NamedCluster { alias, address, cluster_id } = cluster;
     let list = Address::parse_list(address)
         .map_err(|cause| OpError::usage(format!("--cluster {alias}={address}: {cause}")))?;
     let (properties, file) = match (&context.command_config, mm2) {
@@ -82,8 +79,10 @@ fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Proper
         }
         (None, None) => (None, String::new()),
     };
-    let client = connector_of(properties.as_ref()).map(|connector| connector.client(list));
-    client.map_err(|error| OpError::usage(format!("{file}: {}", error.in_one_line())))
+    let connector = connector_of(properties.as_ref());
+    let connector = connector.map_err(|error| OpError::usage(format!("{file}: {}", error.in_one_line())))?;
+    let client = connector.client(list).restricted(Vec::from_iter(cluster_id), None);
+    Ok(LiveClient { client: Arc::new(client), found_by: "--cluster".to_owned(), node_id: None, host: None })
 }
 
 /// A running cluster that the command line names.
@@ -96,10 +95,7 @@ pub(crate) struct NamedCluster<'a> {
 
 /// Reads a running cluster into `facts`. A cluster that does not respond in time is recorded in `facts.unreached` and is
 /// not an error, because that is normal in a disaster.
-///
-/// # Errors
-///
-/// The address or a client setting is invalid, or the brokers have another cluster id than the expected one.
+/// It fails if the brokers have another cluster id than the expected one.
 pub(crate) fn read(
     context: &Context,
     source: NamedCluster<'_>,
@@ -108,7 +104,7 @@ pub(crate) fn read(
     facts: &mut MirrorFacts,
     budget: &mut TimeBudget,
 ) -> Result<Option<BlockingClient>, OpError> {
-    let NamedCluster { alias, address, cluster_id } = source;
+    let NamedCluster { alias, address, .. } = source;
     let left = match budget.left() {
         Ok(left) => left,
         Err(why) => {
@@ -116,9 +112,7 @@ pub(crate) fn read(
             return Ok(None);
         }
     };
-    let client = client_for(context, alias, address, mm2)?;
-    let client = client.restricted(Vec::from_iter(cluster_id), None);
-    let live = BlockingClient::of(client, "--cluster")?;
+    let live = BlockingClient::of(connect(context, source, mm2)?)?;
     let request = LiveRequest { address, now: context.now, thinning };
     let begin = Instant::now();
     let reading = read_live_facts(&live.client, request);

@@ -39,10 +39,7 @@ pub(crate) struct Failover<'a> {
 
 impl<'a> Failover<'a> {
     /// Computes the resume offsets of `groups`, or of all groups if the list is empty.
-    ///
-    /// # Errors
-    ///
-    /// The flow does not exist, or one of the groups has no offsets in it.
+    /// It fails if one of them has no offsets in the flow.
     pub(crate) fn inspect(
         context: &'a Context,
         sources: &'a MirrorSources,

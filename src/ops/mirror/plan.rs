@@ -3,7 +3,7 @@
 //!
 //! A *flow* is the replication from one source cluster to one target.
 
-use super::connection::connect;
+use super::connection::{NamedCluster, connect};
 use super::failover::Failover;
 use super::left_out::LeftOut;
 use super::sources::{mm2_file, read};
@@ -13,7 +13,7 @@ use crate::ops::admin::plan::{nothing_to_restore, unreadable_changes};
 use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{AdminAction, AdminChange, AdminLoss, AdminMirrors, GroupPosition, GroupPositions, SavedCommit};
+use crate::plan::{AdminAction, AdminChange, GroupPosition, GroupPositions, SavedCommit};
 use crate::present::mirror::{FailoverAction, FailoverRequest};
 use crate::terms::{TopicPartition, shell};
 
@@ -21,18 +21,11 @@ use crate::terms::{TopicPartition, shell};
 pub(crate) const NOTHING_TO_SET: &str =
     "nothing to change: every offset that can be set is already committed on the target";
 
-/// Reads the clusters again and plans `request`.
-///
-/// # Errors
-///
-/// The target has no address or does not respond, a group is unknown, or there is nothing to change.
+/// Reads the clusters again and plans `request`. It refuses if there is nothing to change.
 pub(crate) fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Result<AdminChange, OpError> {
     let sources = &context.mirror;
     let known = read(context, sources)?;
-    let groups: &[String] = match &request.act {
-        FailoverAction::Set(groups) => groups,
-        FailoverAction::Restore => &[],
-    };
+    let groups = if let FailoverAction::Set(groups) = &request.act { groups.as_slice() } else { &[] };
     let failover = Failover::inspect(context, sources, &known, &request.flow, groups)?;
     let (plan, left_out) = match request.act {
         FailoverAction::Set(_) => (failover.plan_set()?, failover.left_out()),
@@ -54,8 +47,7 @@ pub(crate) fn failover_client(context: &Context, positions: &GroupPositions) -> 
     })?;
     let file = context.mirror.mm2.as_deref().map(mm2_file);
     let settings = file.transpose()?.map(|file| file.settings);
-    let live = connect(context, alias, address, settings.as_ref())?;
-    Ok(LiveClient { client: live.client, found_by: live.found_by, node_id: None, host: None })
+    connect(context, NamedCluster { alias, address, cluster_id: None }, settings.as_ref())
 }
 
 /// Checks whether a stored plan belongs to this flow and has the requested direction and groups.
@@ -82,7 +74,8 @@ pub(crate) fn plan_matches(
 
 impl Failover<'_> {
     pub(crate) fn connect(&self) -> Result<BlockingClient, OpError> {
-        connect(self.context, &self.flow.name.target, self.running_target()?, self.known.settings.as_ref())
+        let target = NamedCluster { alias: &self.flow.name.target, address: self.running_target()?, cluster_id: None };
+        BlockingClient::of(connect(self.context, target, self.known.settings.as_ref())?)
     }
 
     /// Plans to commit the resume offsets. Returns `None` if they are already committed.
@@ -113,24 +106,13 @@ impl Failover<'_> {
         restores: Option<String>,
         notes: Vec<String>,
     ) -> Option<AdminChange> {
-        (!changes.is_empty()).then(|| AdminChange {
-            schema: 1,
-            topic_id: None,
-            made_anew: false,
-            cluster_id: self.target_facts().and_then(|target| target.cluster_id.clone()),
-            act: AdminAction::GroupPositions(GroupPositions {
-                flow: self.flow.name.to_string(),
-                target: format!("{}={address}", self.flow.name.target),
-                changes,
-            }),
-            restores,
-            loss: AdminLoss { bytes: Some(0), records: Some(0) },
-            groups: vec![],
-            groups_unasked: vec![],
-            notes,
-            deletes_later: false,
-            mirrors: AdminMirrors::default(),
-        })
+        if changes.is_empty() {
+            return None;
+        }
+        let cluster_id = self.target_facts().and_then(|target| target.cluster_id.clone());
+        let target = format!("{}={address}", self.flow.name.target);
+        let act = AdminAction::GroupPositions(GroupPositions { flow: self.flow.name.to_string(), target, changes });
+        Some(AdminChange { restores, notes, ..AdminChange::lossless(cluster_id, act) })
     }
 
     /// Returns the address of the target, which must have responded.
@@ -192,8 +174,7 @@ fn last_change(
     flow: &Flow,
     cluster_id: Option<&String>,
 ) -> Result<(GroupPositions, String), OpError> {
-    let dir = context.state_dir()?;
-    let active = AdminStore::new(&dir.value).active_changes();
+    let active = AdminStore::new(&context.state_dir()?.value).active_changes();
     let flow = flow.name.to_string();
     let of_flow = |act: &AdminAction| matches!(act, AdminAction::GroupPositions(positions) if positions.flow == flow);
     let last = active.iter().rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));

@@ -296,10 +296,9 @@ async fn rate_sample(client: &Client) -> RateSample {
     let mut ends = RateSample::new();
     let leaders = client.metadata(None).await.map(|metadata| metadata.by_leader());
     for (leader, partitions) in leaders.unwrap_or_default() {
-        let answers = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
-        let answers = answers.unwrap_or_default().into_iter();
+        let answers = client.known_offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
         let at = Instant::now();
-        ends.extend(answers.filter_map(|(partition, end)| Some((partition, (end.ok()??, at)))));
+        ends.extend(answers.into_iter().flatten().map(|(partition, end)| (partition, (end, at))));
     }
     ends
 }

@@ -4,7 +4,6 @@
 //! partition or a lost *tail* (the end of a log). Its `stamp`, a file's modification time, ties it to this loss.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use super::account::{Books, Effort};
 use super::spec::plan_preflight_fixes;
@@ -126,7 +125,8 @@ pub(super) fn plan_acceptance(
             replaces: dir.entry(ACCEPTED_LOSSES).map(|file| file.len),
             reason: "lists the accepted losses; Kafka ignores it".to_owned(),
         };
-        (!current.0.iter().all(|loss| stored.covers(loss))).then(|| fix_of(&dir.path, write))
+        let problem = Problem::new(FindingCode::DecisionTaken, StartupEffect::Nothing, "").dir(&dir.path);
+        (!current.0.iter().all(|loss| stored.covers(loss))).then(|| problem.fix([Fix::Dir(write)]))
     });
     let writes: Vec<Problem> = writes.collect();
     let mut made = plan_preflight_fixes(context, host, &facts, &writes)?;
@@ -142,9 +142,4 @@ pub(super) fn plan_acceptance(
     let mut loss = books.account(Some(scan), LossOutlook::StartNow, Effort::Full);
     books.name_groups(&mut loss, Some(scan));
     Ok((made, loss))
-}
-
-fn fix_of(dir: &Path, write: DirRepair) -> Problem {
-    let problem = Problem::new(FindingCode::DecisionTaken, StartupEffect::Nothing, "");
-    problem.dir(dir).fix([Fix::Dir(write)])
 }

@@ -36,7 +36,7 @@ use crate::plan::loss::{
     AcceptedKind, Count, Holders, LossAccount, LossCause, LossEntry, LossOutlook, OtherCopies, RecordState, Unchecked,
     is_dense, signs_of_lost_writes,
 };
-use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
+use crate::plan::preflight::{Problem, StartupFacts};
 use crate::plan::retention::{LogFacts, WhatIf, WhatIfScope};
 use crate::plan::{FollowerLog, PartitionPlan, PlanKind, RecoveryPlan, TruncationCause, TruncationForecast, Verdict};
 use crate::terms::{Offset, TopicPartition};
@@ -196,12 +196,11 @@ impl Books<'_> {
 
     /// Checks whether `prescan` has noted a reboot that the broker did not stop for.
     fn has_lost_cache(&self, plan: &RecoveryPlan) -> bool {
-        let state_dir = self.context.settings.state_dir.as_ref();
         let mut unclean = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
         plan.act == PlanKind::Recover
             && !self.host.broker_state.is_running()
-            && state_dir.is_some_and(|state| {
-                unclean.any(|dir| SavedFolders::find(&state.value, &dir.path).show_lost_cache(&dir.path))
+            && self.context.state_path().is_some_and(|state_dir| {
+                unclean.any(|dir| SavedFolders::find(state_dir, &dir.path).show_lost_cache(&dir.path))
             })
     }
 
@@ -276,11 +275,9 @@ impl Books<'_> {
 
     /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
     fn commits(&self, account: &LossAccount, reach: CommitReach) -> (GroupCommits, bool) {
-        let host = self.host;
         let names = account.entries.iter().map(|entry| DirName::parse(&entry.partition));
-        let partitions = names.filter_map(|name| name.partition().cloned()).collect::<BTreeSet<_>>();
-        let partitions = partitions.into_iter().collect::<Vec<_>>();
-        let (commits, source) = commits_within(self.context, host, &partitions, reach);
+        let partitions: BTreeSet<_> = names.filter_map(|name| name.partition().cloned()).collect();
+        let (commits, source) = commits_within(self.context, self.host, &Vec::from_iter(partitions), reach);
         let is_damaged = |entry: &LossEntry| {
             let name = DirName::parse(&entry.partition);
             entry.is_data_loss() && name.partition().is_some_and(|partition| partition.topic == GROUPS_TOPIC)
@@ -456,11 +453,7 @@ pub(crate) struct Inventory {
 impl Inventory {
     pub(crate) fn of(host: &Host, facts: &StartupFacts) -> Self {
         let holders = host.holders();
-        let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
-        let partitions = logs.filter_map(|log| match &log.parsed {
-            DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
-            _ => None,
-        });
+        let partitions = facts.logs().filter_map(|(_, log)| log.current_partition());
         let replicated = partitions.filter(|partition| !holders(partition).is_sole_replica());
         Self { missing: missing_files(host, facts, &holders), replicated: replicated.cloned().collect() }
     }
@@ -481,10 +474,8 @@ fn missing_files(host: &Host, facts: &StartupFacts, holders: &dyn Fn(&TopicParti
         ..LossEntry::new(name, range, LossCause::AlreadyLost, RecordState::Missing)
     };
     let mut entries = Vec::new();
-    for log in facts.dirs.iter().flat_map(LogDirFacts::logs) {
-        let DirName::Normal(partition) = &log.parsed else {
-            continue;
-        };
+    for (_, log) in facts.logs() {
+        let Some(partition) = log.current_partition() else { continue };
         let name = &log.dir_name;
         entries.extend(log.emptied_segments().into_iter().map(|(base, end)| LossEntry {
             accepted: accepted.covers(AcceptedKind::Segment, name, base),
@@ -583,10 +574,9 @@ fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCommits) -> Ha
     }
     for (leader, partitions) in outdated {
         let answers = cluster.ask_again(|client| async move {
-            timeout(TIMEOUT, client.offsets(leader, OffsetSpec::LogEnd, &partitions)).await.ok()?.ok()
+            timeout(TIMEOUT, client.known_offsets(leader, OffsetSpec::LogEnd, &partitions)).await.ok()?.ok()
         });
-        let answers = answers.flatten().into_iter().flatten();
-        ends.extend(answers.filter_map(|(partition, end)| Some((partition.to_string(), end.ok()??))));
+        ends.extend(answers.flatten().into_iter().flatten().map(|(partition, end)| (partition.to_string(), end)));
     }
     ends
 }

@@ -46,7 +46,7 @@ pub(crate) fn backup_evidence(context: &Context, plan: &RecoveryPlan) -> Vec<Bac
         return Vec::new();
     };
     let mut evidence = under_container_limits(context, plan);
-    evidence.extend(backup_on_volume(plan, dir, state_dir(context)));
+    evidence.extend(backup_on_volume(plan, dir, context.state_path()));
     evidence
 }
 
@@ -94,7 +94,7 @@ fn under_container_limits(context: &Context, plan: &RecoveryPlan) -> Vec<BackupF
 /// Returns the limits on files in `dir` that its file system does not show.
 fn container_limits(context: &Context, dir: &Path) -> Vec<BackupHeadroom> {
     let mut limits = match Pod::of_session() {
-        Some(pod) => pod.headroom(&resolved(dir), state_dir(context).map(resolved).as_deref()),
+        Some(pod) => pod.headroom(&resolved(dir), context.state_path().map(resolved).as_deref()),
         None => unreadable_pod_limits(existing_part(dir)).iter().copied().map(BackupHeadroom::unknown).collect(),
     };
     if is_tmpfs(existing_part(dir)) {
@@ -118,10 +118,6 @@ fn unreadable_pod_limits(dir: &Path) -> &'static [SpaceLimit] {
         Ok(volume) if volume.mount_point == Path::new("/") => &[SpaceLimit::EphemeralStorage],
         _ => BOTH,
     }
-}
-
-fn state_dir(context: &Context) -> Option<&Path> {
-    context.settings.state_dir.as_ref().map(|dir| dir.value.as_path())
 }
 
 fn existing_part(dir: &Path) -> &Path {

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use crate::context::dir_list;
 use crate::engine::{JobSpec, PlanStore};
 use crate::host::chosen_node;
 use crate::host::names::{self, topic_arguments};
@@ -224,7 +225,7 @@ pub(crate) fn location_options(context: &Context) -> GlobalOptions {
     let options = path(settings.config.as_ref()).fold(GlobalOptions::default(), GlobalOptions::config);
     let options = chosen_node().into_iter().fold(options, GlobalOptions::node);
     let options = path(settings.state_dir.as_ref()).fold(options, GlobalOptions::state_dir);
-    flag(settings.log_dirs.as_ref()).into_iter().map(|dirs| join(dirs)).fold(options, GlobalOptions::log_dirs)
+    flag(settings.log_dirs.as_ref()).into_iter().map(|dirs| dir_list(dirs)).fold(options, GlobalOptions::log_dirs)
 }
 
 fn with_version(context: &Context, version: Option<KafkaVersion>) -> GlobalOptions {
@@ -280,11 +281,6 @@ pub(crate) fn killed_job_advice(context: &Context, state_dir: &Path, spec: &JobS
     }
     let undo = undo_command(context, &stored.hash);
     format!("{killed} Resume it with `{resume}`, or undo it with `{undo}`.")
-}
-
-pub(super) fn join(dirs: &[PathBuf]) -> String {
-    let names: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
-    names.join(",")
 }
 
 /// Returns the value of a setting if a flag set it. Other sources apply to the next command by themselves.

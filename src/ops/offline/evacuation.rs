@@ -194,7 +194,7 @@ impl Dirs {
         let candidate = &host.candidate;
         let mut known = candidate.broker.log_dirs.value.iter().chain(&candidate.replaced_log_dirs);
         if !known.any(|dir| *dir == self.source) && !own.as_ref().is_some_and(|meta| is_ours(meta, host)) {
-            let dirs = super::commands::join(&candidate.broker.log_dirs.value);
+            let dirs = candidate.log_dirs_text();
             return Err(invalid(format!("{} is not a log dir of this broker", self.source.display()))
                 .hint(format!("Name one of these, or a dir whose meta.properties has this broker's ids: {dirs}")));
         }

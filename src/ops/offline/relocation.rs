@@ -9,7 +9,7 @@ use crate::disk::not_a_log_dir_text;
 use crate::engine::{DraftPlan, HeldSpace, RelocationSpec, make_relocation, make_relocations};
 use crate::format::file_name::DirName;
 use crate::host::Host;
-use crate::ops::volumes::usage::{Walk, inspect_volumes};
+use crate::ops::volumes::usage::{Walk, inspect_volumes_and_log};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::Verdict;
 use crate::plan::balance::{Balance, DirLoad, is_partition_data};
@@ -76,7 +76,8 @@ pub(crate) fn plan_balance(
     host: &Host,
     tolerance: u8,
 ) -> Result<(BalanceReport, Option<DraftPlan>), OpError> {
-    let mut walk = Walk::new(context, inspect_volumes(host, None));
+    let (facts, _) = inspect_volumes_and_log(host, None);
+    let mut walk = Walk::new(context, facts);
     walk.run(host.disk(), |_| ControlFlow::Continue(()));
     let volumes = walk.report(100);
     let (mut loads, mut left_out) = loads(host, &volumes);

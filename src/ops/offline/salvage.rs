@@ -6,10 +6,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::sync::Arc;
 
 use crate::disk::files;
-use crate::engine::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
+use crate::engine::{Donor, DonorError};
 use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::host::Host;
 use crate::log::{Finding, FindingCode};
@@ -18,23 +17,8 @@ use crate::ops::{Context, Exit, OpError};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::{Offset, Order, TopicPartition, Uuid, shell};
 
-/// Returns the options that every salvage has: the assigned replicas, and those of `--bootstrap` as donors.
-pub(super) fn salvage_spec(context: &Context, host: &Host) -> SalvageSpec {
-    let node_id = host.node_id();
-    let mut spec = SalvageSpec {
-        acknowledged: AcknowledgedCut::Ask,
-        other_replicas: Some(Arc::new(host.holders())),
-        ..SalvageSpec::default()
-    };
-    if context.bootstrap.is_some() {
-        let context = context.clone();
-        spec.live_donors = Some(Arc::new(move |partition: &TopicPartition| live_donors(&context, node_id, partition)));
-    }
-    spec
-}
-
 /// Returns the running replicas of a partition, the leader first.
-fn live_donors(
+pub(super) fn live_donors(
     context: &Context,
     node_id: Option<i32>,
     partition: &TopicPartition,

@@ -4,8 +4,9 @@
 //! Kafka's next startup: updated recovery points, a clean shutdown marker, or neither.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use super::salvage::{check_salvaged, salvage_spec};
+use super::salvage::{check_salvaged, live_donors};
 use crate::engine::{Decisions, DraftPlan, PlanSpec, Reading, TruncationSpec};
 use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::host::Host;
@@ -37,7 +38,11 @@ pub(crate) fn plan_spec(context: &Context, host: &Host, options: PlanOptions) ->
     spec.decisions = options.decisions;
     spec.distrusts_marker = options.distrusts_marker;
     spec.truncation = options.truncation;
-    spec.salvage = salvage_spec(context, host);
+    if context.bootstrap.is_some() {
+        let context = context.clone();
+        let node_id = host.node_id();
+        spec.salvage.live_donors = Some(Arc::new(move |partition| live_donors(&context, node_id, partition)));
+    }
     Ok(spec)
 }
 

@@ -5,10 +5,11 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::commands::{flag, join};
+use super::commands::flag;
 use super::planning_options;
 use super::prepare::{self, Observer, OfflinePlanner, PlanPurpose, repair_options};
 use super::relocation::destination;
+use crate::context::dir_list;
 use crate::engine::{DraftPlan, PlanStore, StoredPlan, prune_history};
 use crate::host::{BrokerCandidate, Host, HostAccess, chosen_node};
 use crate::log::FindingCode;
@@ -86,8 +87,8 @@ pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Resul
         Err(error) if is_named => Err(error),
         Ok(host) if is_named => Err(OpError::refused(format!(
             "the plan is for the log dirs {}, but this command names {}",
-            join(&dirs),
-            join(&host.log_dirs)
+            dir_list(&dirs),
+            dir_list(&host.log_dirs)
         ))
         .code(ErrorCode::PlanMismatch)
         .hint("Use the same --node, --config or --log-dirs as when the plan was made.")),

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::client::ListenerEffect;
+use crate::context::dir_list;
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::host::connection::{FaultyListener, listener_faults};
@@ -16,6 +17,7 @@ use crate::host::ports::{Ports, has_role, unreachable_own_voter};
 use crate::host::{Host, VersionBasis, subfolder_finding};
 use crate::log::{FindingCode, Severity};
 use crate::metadata::inspection::AccessKind;
+use crate::metadata::release_support::{METADATA_VERSION, first_release_with};
 use crate::ops::cluster::missing;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts, not_checked};
@@ -27,16 +29,8 @@ use crate::terms::{KafkaVersion, Order, shell};
 
 const CONFIG: ProblemKind = ProblemKind::Other("config");
 
-/// The first level of `metadata.version` that each release added, newest first.
-const FIRST_LEVELS: [(i16, KafkaVersion); 7] = [
-    (31, KafkaVersion::new(4, 4, 0)),
-    (30, KafkaVersion::new(4, 3, 0)),
-    (28, KafkaVersion::new(4, 2, 0)),
-    (26, KafkaVersion::new(4, 1, 0)),
-    (22, KafkaVersion::new(4, 0, 0)),
-    (21, KafkaVersion::new(3, 9, 0)),
-    (20, KafkaVersion::new(3, 8, 0)),
-];
+/// The first level of `metadata.version` that Kafka 3.8 added. A lower one rules out no release.
+const FIRST_LEVEL_OF_3_8: i16 = 20;
 
 /// A listener may fail, so there is no all-clear.
 pub(crate) const LISTENER_UNCONFIRMED: ProblemKind = ProblemKind::Other("listener_unconfirmed");
@@ -69,7 +63,7 @@ pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec
 pub(crate) fn other_log_dirs_in_use(host: &Host) -> Option<Problem> {
     let used = dropped_log_dirs(&host.candidate, &host.broker_state);
     used.first()?;
-    let used = used.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(",");
+    let used = dir_list(&used);
     let path = host.candidate.broker.path.as_ref()?.display();
     let text = format!("The running broker uses {used}, which log.dirs no longer names.");
     let next = format!(
@@ -149,8 +143,11 @@ fn unchecked(text: &str) -> Problem {
 /// Returns the oldest release that can read the node's metadata.
 fn oldest_possible(host: &Host) -> KafkaVersion {
     let level = host.topics().metadata_version.unwrap_or_default();
-    let found = FIRST_LEVELS.iter().find(|(first, _)| level >= *first);
-    found.map_or(KafkaVersion::OLDEST_KNOWN, |(_, release)| *release)
+    if level < FIRST_LEVEL_OF_3_8 {
+        return KafkaVersion::OLDEST_KNOWN;
+    }
+    let first = first_release_with(METADATA_VERSION, level);
+    first.map_or(KafkaVersion::NEWEST_KNOWN, |(major, minor)| KafkaVersion::new(major, minor, 0))
 }
 
 /// Turns an `issue` into a problem that names the line, variable or override with the setting. A doubt counts for less

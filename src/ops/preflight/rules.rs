@@ -306,7 +306,7 @@ fn add_checkpoint_fixes(facts: &StartupFacts, problems: &mut [Problem]) {
 /// There is none once the job cannot be resumed, because the scan of the
 /// partition then predicts the startup.
 pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>> {
-    let state_dir = &context.settings.state_dir.as_ref()?.value;
+    let state_dir = context.state_path()?;
     let stored = StoredPlan::interrupted(state_dir, &host.log_dirs)?;
     let undone = stored.plan.undoes.as_ref();
     let undone = undone.and_then(|hash| PlanStore::new(state_dir).find(hash).ok());

@@ -17,7 +17,6 @@ use super::rules::startup_problems;
 use crate::check::verdict::{fails_next_startup, is_unreadable};
 use crate::check::voters::{StopEffect, VoterAnswer, Voters};
 use crate::client::Address;
-use crate::format::file_name::DirName;
 use crate::format::quantity::short_list;
 use crate::host::Host;
 use crate::host::config_edits::ConfigEdits;
@@ -182,10 +181,6 @@ fn lost_quorum(host: &Host) -> Option<StopObjection> {
 }
 
 /// Reports what was on the failed log dir `dir`, and what to do about it.
-///
-/// # Errors
-///
-/// A usage error if `dir` is not one of the broker's log dirs.
 pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<FailedDirCheck, OpError> {
     let facts = host.startup();
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
@@ -215,10 +210,8 @@ fn isr_peers_state(host: &Host, facts: &StartupFacts) -> SourceState {
         return SourceState::Read;
     };
     let mut peers = BTreeSet::new();
-    for (_, partition) in image.topics().flat_map(|(_, topic)| topic.partitions.numbered()) {
-        if partition.isr.contains(&node) {
-            peers.extend(partition.isr.iter().filter(|id| **id != node));
-        }
+    for (_, _, partition) in image.partitions().filter(|(_, _, partition)| partition.isr.contains(&node)) {
+        peers.extend(partition.isr.iter().filter(|id| **id != node));
     }
     if peers.is_empty() || !host.broker_state.is_running() || host.context().whose == DataOrigin::Demo {
         return SourceState::Read;
@@ -347,16 +340,14 @@ fn edited_retention_problem(host: &Host, facts: &StartupFacts) -> Option<Problem
         edited.remove(edit.key);
         edited.extend(edit.in_file.clone().map(|value| (edit.key.to_owned(), value)));
     }
-    let configs = [running, edited].map(|in_effect| {
-        EffectiveConfig::new(&host.candidate, host.topics(), host.node_id(), facts.version)
-            .without(ConfigEdits::Compared { edits: Vec::new(), in_effect })
-    });
+    let config = |in_effect| {
+        EffectiveConfig::new(host, host.topics()).without(ConfigEdits::Compared { edits: Vec::new(), in_effect })
+    };
+    let configs = [running, edited].map(config);
     let mut topics = BTreeSet::new();
     let mut total = 0;
     for (_, log) in facts.logs() {
-        let DirName::Normal(partition) = &log.parsed else {
-            continue;
-        };
+        let Some(partition) = log.current_partition() else { continue };
         let [(before, None), (after, None)] = configs.each_ref().map(|config| config.of(&partition.topic)) else {
             continue;
         };

@@ -20,6 +20,7 @@ use serde_json::{Map, Value, json};
 
 use self::storage::{RescueStorage, Vendor};
 use crate::client::linking::is_static;
+use crate::context::dir_list;
 use crate::host::pod::spec::{self, BrokerPod, OperatorPause, text};
 use crate::ops::{Exit, OpError};
 use crate::terms::{CommandLine, KafkaVersion, shell};
@@ -85,10 +86,7 @@ pub(crate) struct RescuePod {
 
 impl RescuePod {
     /// Reads the broker's pod from `input`, which errors call `source`.
-    ///
-    /// # Errors
-    ///
-    /// The input is not one pod, its user is unknown, or deleting the pod would delete a log dir.
+    /// It refuses if deleting the pod would delete a log dir.
     pub(crate) fn make(input: &mut dyn Read, source: &str, request: &RescueRequest) -> Result<Self, OpError> {
         let json = spec::read(input, source)?;
         let pod = BrokerPod::of(&json, request.container.as_deref())?.without_hold();
@@ -231,14 +229,10 @@ fn security_context(pod: &BrokerPod<'_>, run_as: Option<RunAs>) -> Map<String, V
 }
 
 fn environment(storage: &RescueStorage, version: Option<KafkaVersion>, config: Option<&Path>) -> Vec<Value> {
-    let log_dirs = storage.log_dirs.as_ref().map(|dirs| {
-        let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
-        dirs.join(",")
-    });
     let path = format!("{SCRATCH}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
     let variables = [
         ("KRESCUE_CONFIG", config.map(|path| path.display().to_string())),
-        ("KRESCUE_LOG_DIRS", log_dirs),
+        ("KRESCUE_LOG_DIRS", storage.log_dirs.as_deref().map(dir_list)),
         ("KRESCUE_KAFKA_VERSION", version.map(|version| version.to_string())),
         ("KRESCUE_STATE_DIR", Some(storage.state_dir().display().to_string())),
         ("PATH", Some(path)),

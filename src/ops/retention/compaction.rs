@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace, pool_of};
 use crate::engine::{CompactionError, CompactionReader, read_kept_share, read_key_sample, read_key_usage};
-use crate::format::file_name::{FileKind, PartitionFile};
+use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::volumes::pressure::pressure_on;
@@ -222,8 +222,6 @@ impl KeyReader {
 
 /// Returns the name and the inode of each `.log` file.
 fn segment_files(dir: &Path) -> Result<BTreeSet<(String, u64)>, CompactionError> {
-    let files = RealStorage.list(dir)?.into_iter();
-    let logs = files
-        .filter(|file| matches!(PartitionFile::parse(&file.name), PartitionFile::Segment { kind: FileKind::Log, .. }));
+    let logs = RealStorage.list(dir)?.into_iter().filter(|file| PartitionFile::parse(&file.name).is_log());
     Ok(logs.map(|file| (file.name, file.stat.inode)).collect())
 }

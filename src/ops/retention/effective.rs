@@ -2,18 +2,18 @@
 //!
 //! A *level* is a place that can set a value. In order of precedence, they are the topic's override, this broker's
 //! dynamic config, the cluster-wide default, `server.properties` and Kafka's default. The `named` overrides come from
-//! `--topic-config`. The `candidate` is the broker's configuration as krescue found it on this host.
+//! `--topic-config`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::host::config_edits::ConfigEdits;
 use crate::host::topics::ReportedSettings;
-use crate::host::{BrokerCandidate, TopicSettings};
+use crate::host::{Host, TopicSettings};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{
-    ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig, MetadataImage,
-    ReportedConfig, SettingsTable, misplaced_broker_keys, misplaced_keys,
+    ConfigKey, ConfigLevels, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig, MetadataImage, ReportedConfig,
+    SettingsTable, misplaced_broker_keys, misplaced_keys,
 };
 use crate::plan::retention::{BrokerRules, cleaner_map_keys};
 use crate::settings::Overrides;
@@ -38,24 +38,24 @@ pub(crate) struct EffectiveConfig {
 }
 
 impl EffectiveConfig {
-    /// Collects the levels of a broker.
-    pub(crate) fn new(
-        candidate: &BrokerCandidate,
-        topics: &TopicSettings,
-        broker_id: Option<i32>,
-        version: KafkaVersion,
-    ) -> Self {
+    /// Collects the levels of a broker, with `server.properties` as it is on disk.
+    pub(crate) fn new(host: &Host, topics: &TopicSettings) -> Self {
         Self {
             image: topics.image.clone(),
             named: topics.named.clone(),
-            server_properties: candidate.broker.properties.clone(),
-            broker_id,
-            version,
+            server_properties: host.candidate.broker.properties.clone(),
+            broker_id: host.node_id(),
+            version: host.version.version,
             reported: ReportedSettings::new(),
             from_other_brokers: false,
-            has_server_properties: candidate.broker.path.is_some(),
+            has_server_properties: host.candidate.broker.path.is_some(),
             has_unknown_edits: false,
         }
+    }
+
+    /// Works like [`Self::new`], without the edits that the running broker has not read.
+    pub(crate) fn in_effect(host: &Host, topics: &TopicSettings) -> Self {
+        Self::new(host, topics).without(host.config_edits())
     }
 
     /// Adds the settings that the running broker reports. They take precedence over all other levels.
@@ -175,12 +175,11 @@ impl EffectiveConfig {
 
     fn levels<'a>(&'a self, topic: &str) -> ConfigLevels<'a> {
         ConfigLevels {
-            told: self.reported.get(topic),
+            reported: self.reported.get(topic),
             image: self.image.as_deref(),
             broker_id: self.broker_id,
             named: self.named.get(topic),
             server_properties: &self.server_properties,
-            moment: ConfigPhase::Running,
         }
     }
 

@@ -32,8 +32,7 @@ pub(super) fn report_hanging(
     last_write: Option<Timestamp>,
 ) {
     let settings = config.broker_settings_with_prefix(MAX_TIMEOUT_KEY);
-    let configured = settings.get(MAX_TIMEOUT_KEY);
-    let max_timeout = configured.and_then(|ms| ms.trim().parse().ok());
+    let max_timeout = settings.get(MAX_TIMEOUT_KEY).and_then(|ms| ms.trim().parse().ok());
     let max_timeout: i64 = max_timeout.unwrap_or(OpenTransaction::DEFAULT_MAX_TIMEOUT_MS);
     // A transaction that a shutdown interrupted is not hanging. Its marker arrives once the broker is back.
     let observed = match last_write {
@@ -112,16 +111,14 @@ async fn ask_oldest(
     partitions: &[TopicPartition],
 ) -> BTreeMap<TopicPartition, Option<OpenTransaction>> {
     let answers = client.open_transactions(id, partitions).await;
-    let answers = answers.unwrap_or_default().into_iter();
-    answers
-        .filter_map(|(partition, answer)| {
-            let oldest = answer.ok()?.into_iter().min_by_key(|transaction| transaction.start_offset);
-            let oldest = oldest.map(|transaction| OpenTransaction {
-                producer_id: transaction.producer_id,
-                first_offset: transaction.start_offset,
-                timestamp: transaction.last_timestamp,
-            });
-            Some((partition, oldest))
-        })
-        .collect()
+    let known = answers.unwrap_or_default().into_iter().filter_map(|(partition, answer)| {
+        let oldest = answer.ok()?.into_iter().min_by_key(|transaction| transaction.start_offset);
+        let oldest = oldest.map(|transaction| OpenTransaction {
+            producer_id: transaction.producer_id,
+            first_offset: transaction.start_offset,
+            timestamp: transaction.last_timestamp,
+        });
+        Some((partition, oldest))
+    });
+    known.collect()
 }

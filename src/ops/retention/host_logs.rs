@@ -5,9 +5,10 @@
 //! disk.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use super::compaction::dir_of;
 use super::evidence::assess;
 use super::hanging::report_hanging;
 use super::{EffectiveConfig, Unsure};
@@ -22,9 +23,9 @@ use crate::host::topics::overruled;
 use crate::host::zookeeper::ZooKeeperReading;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{ConfigKey, LogConfig, MetadataImage, SettingsTable};
-use crate::observe::ProcessIdentity;
 use crate::observe::server_log::CleanerLog;
 use crate::ops::cluster::ReportedLogs;
+use crate::ops::startup::probe::process_start;
 use crate::ops::{Context, OpError};
 use crate::plan::retention::surprise::LateWrite;
 use crate::plan::retention::uploads::Lineage;
@@ -183,10 +184,7 @@ pub(crate) fn read_logs(
 ) -> Result<HostLogs, OpError> {
     let topics = host.all_topics();
     let broker_id = host.node_id();
-    let version = host.version.version;
-    let config = EffectiveConfig::new(&host.candidate, topics, broker_id, version)
-        .for_log_dirs_of(host.identity.node_id)
-        .without(host.config_edits());
+    let config = EffectiveConfig::in_effect(host, topics).for_log_dirs_of(host.identity.node_id);
     let config = Arc::new(match live {
         Some(live) if live.answered_by.is_some() => config.with_other_brokers(&live.settings),
         Some(live) => config.with_reported(live.settings.clone()),
@@ -199,19 +197,16 @@ pub(crate) fn read_logs(
     let cleaner = cleaner_log(host);
     let broker = config.broker_rules();
     let mut by_topic: BTreeMap<String, Arc<LogConfig>> = BTreeMap::new();
-    let mut logs: Vec<RetainedLog> = reading
-        .logs
-        .into_iter()
-        .map(|mut facts| {
-            if let Some(live) = live {
-                live.apply_to(&mut facts);
-            }
-            let topic = facts.topic_partition.topic.clone();
-            let of_topic = by_topic.entry(topic).or_insert_with_key(|topic| Arc::new(config.of(topic).0));
-            let log = retained_log(facts, of_topic, broker, topics.image.as_deref(), broker_id);
-            with_cleaner_error(log, &cleaner)
-        })
-        .collect();
+    let mut logs = Vec::with_capacity(reading.logs.len());
+    for mut facts in reading.logs {
+        if let Some(live) = live {
+            live.apply_to(&mut facts);
+        }
+        let topic = facts.topic_partition.topic.clone();
+        let of_topic = by_topic.entry(topic).or_insert_with_key(|topic| Arc::new(config.of(topic).0));
+        let log = retained_log(facts, of_topic, broker, topics.image.as_deref(), broker_id);
+        logs.push(with_cleaner_error(log, &cleaner));
+    }
     let is_named = context.settings.topic_config.is_some();
     let assessment = assess(&mut logs, host, topics, &config);
     let of_uploads = add_uploads(context, host, &mut logs, live, is_wanted);
@@ -249,8 +244,8 @@ pub(crate) fn read_logs(
         sources: FactSources {
             asked: live.map(|live| live.at),
             silence: None,
-            log_starts: live.map_or_default(ReportedLogs::partitions_with_log_start),
-            settings: live.map_or_default(ReportedLogs::topics_with_configs),
+            log_starts: live.map_or_default(|live| live.log_starts.keys().cloned().collect()),
+            settings: live.map_or_default(|live| live.settings.keys().cloned().collect()),
             checkpoints: reading.checkpoints,
             metadata: topics.image.as_ref().map(|image| image.timestamp),
             from_zookeeper: topics.is_zookeeper,
@@ -284,13 +279,8 @@ fn settings_refused(live: &ReportedLogs, has_files: bool) -> Option<Finding> {
 
 /// Reads the log cleaner's errors since the running broker started. A restart makes the cleaner try again.
 pub(crate) fn cleaner_log(host: &Host) -> CleanerLog {
-    let proc = Path::new("/proc");
-    let read = |pid| {
-        let log = log_of_process(pid).ok().flatten()?;
-        let began = ProcessIdentity::of(proc, pid).and_then(|life| life.began_ms(proc));
-        Some(CleanerLog::read(&log, began))
-    };
-    host.broker_state.pid().and_then(read).unwrap_or_default()
+    let log = host.broker_state.pid().and_then(|pid| log_of_process(pid).ok()?);
+    log.map_or_default(|log| CleanerLog::read(&log, process_start(host).map(|at| at.0)))
 }
 
 fn dead_cleaner(cause: &str) -> Finding {
@@ -405,9 +395,7 @@ fn add_uploads(
         let facts = &log.facts;
         let reported = live.and_then(|live| live.uploads.get(&facts.topic_partition));
         log.limits.evidence.uploaded_until = reported.copied();
-        let dir = facts.log_dir.join(&facts.dir_name);
-        let lineage = read_lineage(host.disk(), &dir);
-        let lineage = if reported.is_none() { lineage } else { None };
+        let lineage = if reported.is_none() { read_lineage(host.disk(), &dir_of(facts)) } else { None };
         let first = facts.segments.first().map(|segment| segment.base_offset);
         let local_start = first.unwrap_or(Offset::ZERO).max(facts.log_start_offset);
         if let Some(lineage) = &lineage {
@@ -465,10 +453,11 @@ pub(crate) async fn ask_uploads(client: &Client, host: &Host, logs: &mut Reporte
     };
     for (leader, replicas) in local_replicas(&metadata, host) {
         let partitions: Vec<TopicPartition> = replicas.keys().cloned().collect();
-        let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions);
-        for (partition, answer) in starts.await.unwrap_or_default() {
+        for (partition, start) in
+            client.known_offsets(leader, OffsetSpec::LogStart, &partitions).await.unwrap_or_default()
+        {
             // The replica itself reported only where its local segments start.
-            if let (Some(local), Ok(Some(start))) = (logs.log_starts.get_mut(&partition), answer) {
+            if let Some(local) = logs.log_starts.get_mut(&partition) {
                 *local = start.min(*local);
             }
         }
@@ -484,8 +473,7 @@ fn local_replicas(metadata: &ClusterMetadata, host: &Host) -> BTreeMap<i32, BTre
         let local = dirs.find_map(|dir| read_lineage(host.disk(), &dir.join(partition.to_string())));
         let local = local.filter(|lineage| metadata.topic_ids.get(&partition.topic) == Some(&lineage.topic_id));
         if let Some((leader, local)) = known.leader.zip(local) {
-            let replicas = by_leader.entry(leader).or_default();
-            replicas.insert(partition.clone(), local);
+            by_leader.entry(leader).or_default().insert(partition.clone(), local);
         }
     }
     by_leader

@@ -15,7 +15,7 @@ use crate::host::launch::{BrokerService, ContainerStorage, Removal, RemovedDir};
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::ContainerEngine;
 use crate::ops::OpError;
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{Problem, stop_problem};
 use crate::present::service::ServiceAction;
 use crate::terms::shell;
 
@@ -138,22 +138,14 @@ pub(crate) fn removal_problems(host: &Host) -> Vec<Problem> {
              start it again."
         );
         let next = format!("Keep its settings for a new container: {} inspect {name}", removal.engine.program());
-        problems.push(removal_problem(Severity::Warning, text).next(next));
+        problems.push(stop_problem(FindingCode::Volume, Severity::Warning, text).next(next));
     }
     if let (Some(unit), false) = (&removal.unit, removal.neighbors.is_empty()) {
         let text = format!("A stop of {unit} also stops the containers {}.", removal.neighbors.join(", "));
-        problems.push(
-            removal_problem(Severity::Warning, text).next("If one of them is a broker, check its partitions too."),
-        );
+        let next = "If one of them is a broker, check its partitions too.";
+        problems.push(stop_problem(FindingCode::Volume, Severity::Warning, text).next(next));
     }
     problems
-}
-
-fn removal_problem(severity: Severity, text: String) -> Problem {
-    Problem {
-        kind: ProblemKind::Other("stop"),
-        ..Problem::new(FindingCode::Volume, StartupEffect::Nothing, text).severity(severity)
-    }
 }
 
 /// Describes a log dir that is deleted or left unmounted when its container is removed, and the command that saves it.
@@ -202,7 +194,7 @@ fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
         (true, false) => (Severity::Loss, format!("A start deletes every record in {inside}.")),
         (false, _) => (Severity::Warning, format!("The broker would start again without {inside}.")),
     };
-    removal_problem(severity, format!("{effect} {cause}")).dir(&dir.on_host).next(next)
+    stop_problem(FindingCode::Volume, severity, format!("{effect} {cause}")).dir(&dir.on_host).next(next)
 }
 
 #[cfg(test)]

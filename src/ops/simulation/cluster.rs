@@ -100,7 +100,7 @@ impl Cluster {
     pub(super) fn config(&self) -> EffectiveConfig {
         let mut topics = self.host.topics().clone();
         topics.image = Some(Arc::new(self.image.clone()));
-        EffectiveConfig::new(&self.host.candidate, &topics, Some(self.id), self.host.version.version)
+        EffectiveConfig::new(&self.host, &topics)
     }
 
     /// Applies an encoded metadata record.

@@ -57,16 +57,11 @@ pub(crate) fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&
         as_of: (image.timestamp != Timestamp::NONE).then_some(image.timestamp),
         ..CatchUp::default()
     };
-    for (topic, of_topic) in image.topics() {
-        for (number, partition) in of_topic.partitions.numbered() {
-            if !partition.replicas.contains(&broker) {
-                continue;
-            }
-            seen.partitions += 1;
-            if !partition.isr.contains(&broker) {
-                seen.not_in_sync += 1;
-                seen.first.get_or_insert_with(|| format!("{topic}-{number}"));
-            }
+    for (topic, number, partition) in image.partitions().filter(|(_, _, state)| state.replicas.contains(&broker)) {
+        seen.partitions += 1;
+        if !partition.isr.contains(&broker) {
+            seen.not_in_sync += 1;
+            seen.first.get_or_insert_with(|| format!("{topic}-{number}"));
         }
     }
     seen

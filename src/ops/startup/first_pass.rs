@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use crate::host::{BrokerCandidate, Host, HostAccess};
 use crate::observe::FirstPass;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
-use crate::ops::{Context, OpError, clock};
+use crate::ops::{Context, OpError};
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::terms::{CommandLine, Order};
 
@@ -58,9 +58,7 @@ fn forecast_first_pass(context: &Context, candidate: BrokerCandidate) -> Result<
     let host = Host::open(context, candidate, HostAccess::FILES)?;
     let read = read_logs_with_cluster(context, &host, None)?;
     let mut retention = read.host;
-    if !context.now_given {
-        retention.now = clock::now();
-    }
+    retention.now = context.current_time();
     let judged = retention.judge(WhatIf::default(), &WhatIfScope::Host);
     let mut pass = FirstPass { unknown_topics: read.unsure.into_keys().collect(), ..FirstPass::default() };
     let mut topics: BTreeMap<&str, u64> = BTreeMap::new();

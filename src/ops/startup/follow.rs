@@ -16,14 +16,13 @@ use super::first_pass::FirstPassWatch;
 use super::last_stop::FailureWatch;
 use super::probe::{StartupProbe, starting_process};
 use super::setup::{
-    CannotWatch, NoLog, PROC, WatchSetup, dirs_to_load, list_log_dirs, metrics_agents, open_server_log, start_watch,
+    CannotWatch, NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, read_listing, start_watch,
     stray_filter,
 };
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
 use crate::check::health::{HealthFacts, OngoingStartup, ProcessPhase};
 use crate::check::judge_process;
-use crate::check::report::HostReport;
 use crate::check::verdict::{Label, Urgency};
 use crate::host::ports::client_ports;
 use crate::host::{BrokerCandidate, Host, HostAccess, HostBrokerState, Network, broker_state_of};
@@ -109,10 +108,6 @@ pub(crate) enum Update<'a> {
 pub(crate) type Listener<'a> = &'a mut dyn FnMut(Update<'_>) -> Result<(), OpError>;
 
 /// Watches a startup until it ends, and returns its outcome with the exit code.
-///
-/// # Errors
-///
-/// The broker or its log cannot be found or read, the input is not a server log, or the recording cannot be written.
 pub(crate) fn follow_startup(
     context: &Context,
     request: WatchRequest<'_>,
@@ -228,7 +223,8 @@ fn wait_for_log(
     let mut log = broker.try_open_log();
     let mut failures = FailureWatch::start(&broker.host);
     if log.is_none() {
-        if let Some(report) = broker.check_if_stopped() {
+        if broker.host.broker_state.is_down() {
+            let report = check_rules(&broker.host.refreshed());
             if let Some(stop) = &report.last_stop {
                 listener(Update::LastStop(stop))?;
             }
@@ -652,15 +648,10 @@ impl WatchedBroker {
         }
     }
 
-    /// Runs the preflight rules, if the broker is stopped.
-    fn check_if_stopped(&self) -> Option<HostReport> {
-        self.host.broker_state.is_down().then(|| check_rules(&self.host.refreshed()))
-    }
-
     /// Returns the facts that a recording starts with.
     fn facts(&self, context: &Context) -> Result<Vec<Fact>, OpError> {
         let broker = broker_facts(context, &self.host, clock::now());
-        let listed = listed_facts(&list_log_dirs(context, &self.host)?, &self.host);
+        let listed = listed_facts(&read_listing(context, &self.host)?, &self.host);
         Ok(vec![Fact::Broker(Box::new(broker)), Fact::Listed(listed)])
     }
 

@@ -26,9 +26,7 @@ use crate::observe::server_log::{ErrorCauseKind, FailedStart, LastRun, ProcessEn
 use crate::observe::{TimedPhase, UnitHistory, UnitState, UnitTimeout};
 use crate::ops::{Context, DataOrigin};
 use crate::plan::PlanKind;
-use crate::plan::preflight::{
-    LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts, freed_threshold,
-};
+use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupFacts, freed_threshold};
 use crate::present::startup::last_stop::{self, CauseNow, LastStop};
 use crate::present::text::{bytes, date_time};
 use crate::terms::{Timestamp, shell};
@@ -164,23 +162,21 @@ pub(super) fn last_run(
 
 /// Returns when Kafka last wrote its high watermarks, which it does every 5 seconds. A job of krescue writes them too.
 fn written_by_kafka(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
-    let state_dir = context.settings.state_dir.as_ref();
-    let job_at = state_dir.and_then(|dir| modified_at(&jobs_dir(&dir.value)));
+    let job_at = context.state_path().and_then(|dir| modified_at(&jobs_dir(dir)));
     let newest = checkpoint_times(facts).max();
     if job_at.is_none_or(|at| at < run.written_at) { newest } else { None }
 }
 
 /// Returns the last write of high watermarks that is older than every job since `run`, and so is Kafka's.
 fn written_before_jobs(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
-    let jobs = list_jobs(&context.settings.state_dir.as_ref()?.value).ok()?;
+    let jobs = list_jobs(context.state_path()?).ok()?;
     let starts = jobs.iter().map(|job| job.spec.started_at);
     let first = starts.filter(|at| *at >= run.written_at).min()?;
     checkpoint_times(facts).filter(|at| *at < first).max()
 }
 
 fn checkpoint_times(facts: &StartupFacts) -> impl Iterator<Item = Timestamp> {
-    let dirs = facts.dirs.iter();
-    dirs.filter_map(|dir| modified_at(&dir.path.join(HIGH_WATERMARK_CHECKPOINT)))
+    facts.dirs.iter().filter_map(|dir| modified_at(&dir.path.join(HIGH_WATERMARK_CHECKPOINT)))
 }
 
 /// Decides whether the cause of a failed `run` is still there. `written_at` is Kafka's last write to the log dirs. If
@@ -301,8 +297,7 @@ fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {
 fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
     let context = host.context();
     let jobs = host.jobs(context).take_while(|job| job.spec.started_at >= since && job.spec.undoes.is_none());
-    let plans =
-        jobs.filter_map(|job| PlanStore::new(&context.settings.state_dir.as_ref()?.value).find(&job.spec.plan).ok());
+    let plans = jobs.filter_map(|job| PlanStore::new(context.state_path()?).find(&job.spec.plan).ok());
     let mut cleaned =
         plans.filter(|stored| stored.plan.act == PlanKind::CleanUp).flat_map(|stored| stored.plan.log_dirs);
     cleaned.any(|dir| volume.dirs.contains(&dir.path) && !dir.partitions.is_empty())
@@ -399,8 +394,7 @@ fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem
     }
     stop.at = Some(run.exit.at.rfc3339());
     stop.source = Some(format!("{}'s state of the container {}", run.engine.name(), run.container));
-    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, &text).severity(Severity::Warning);
-    stop.problem = Some(Problem { kind: ProblemKind::LastStop, ..problem.next(&next) });
+    stop.problem = Some(Problem::warning(FindingCode::HostAdvice, &text).kind(ProblemKind::LastStop).next(&next));
     // The restart of a broker that has served for long is no loop that the operator must end.
     stop.next = (run.was_short() || !run.is_start_pending).then_some(next);
     stop.brief = Some(text.clone());

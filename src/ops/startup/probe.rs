@@ -19,6 +19,7 @@ use crate::observe::server_log::{LineTime, ServerLogReader, StartupEvent};
 use crate::observe::{LogOrigin, ProcessIdentity, StartupReport, is_listening};
 use crate::ops::{clock, simulation};
 use crate::plan::RecoveryPlan;
+use crate::terms::Timestamp;
 
 /// How long the startup is sampled. Measuring a rate needs most of this time.
 const SAMPLE_TIME: Duration = Duration::from_millis(1200);
@@ -114,10 +115,14 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
     last.map_or(StartupProbe::Unknown, |report| StartupProbe::Starting(Box::new(report)))
 }
 
-/// Returns the age of the process that holds the log dirs.
-pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
+/// Returns when the process that holds the log dirs began.
+pub(crate) fn process_start(host: &Host) -> Option<Timestamp> {
     let proc = Path::new(PROC);
-    Some(clock::now().0 - ProcessIdentity::of(proc, host.broker_state.pid()?)?.began_ms(proc)?)
+    ProcessIdentity::of(proc, host.broker_state.pid()?)?.began_ms(proc).map(Timestamp)
+}
+
+pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
+    Some(clock::now().0 - process_start(host)?.0)
 }
 
 /// Watches a broker's process for the start of its shutdown.

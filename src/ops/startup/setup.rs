@@ -93,13 +93,13 @@ pub(super) fn metrics_agents(process: ProcessIdentity) -> Vec<MetricsAgent> {
 }
 
 /// Lists the log dirs by names and sizes, without reading a batch.
-pub(super) fn list_log_dirs(context: &Context, host: &Host) -> Result<RecoveryPlan, OpError> {
+pub(super) fn read_listing(context: &Context, host: &Host) -> Result<RecoveryPlan, OpError> {
     Ok(start_plan(host.structure_spec(context))?.join()?.plan)
 }
 
 /// Returns what a startup loads from the log dirs.
 pub(super) fn dirs_to_load(context: &Context, host: &Host) -> Result<Vec<LoadedDir>, OpError> {
-    Ok(loaded_dirs(&list_log_dirs(context, host)?, &host.launch))
+    Ok(loaded_dirs(&read_listing(context, host)?, &host.launch))
 }
 
 /// Why no server log was found.

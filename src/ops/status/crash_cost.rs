@@ -62,7 +62,7 @@ fn crash_cost(context: &Context, host: &Host, dir: &Path, logs: &[Unflushed<'_>]
 }
 
 fn saved_scan(context: &Context, host: &Host, dir: &Path, logs: &[Unflushed<'_>]) -> Option<SavedScanCost> {
-    let saved = SavedFolders::find(&context.settings.state_dir.as_ref()?.value, dir);
+    let saved = SavedFolders::find(context.state_path()?, dir);
     let last_pass = jiff::Timestamp::try_from(saved.last_pass(dir)?).ok()?;
     (!has_disk_errors(dir)).then(|| SavedScanCost {
         rest: estimate(host, dir, logs, Some(&saved)),

@@ -54,10 +54,6 @@ impl ColdStart {
 
 impl Fleet {
     /// Reads the status lines in a file, or in standard input for the path `-`.
-    ///
-    /// # Errors
-    ///
-    /// The input cannot be read, is too large, or has no status line.
     pub(crate) fn read(path: &Path) -> Result<Self, OpError> {
         let text = read_input_text(path, limits::MERGED_STATUS.len()).map_err(|error| {
             let message = format!("cannot read the status lines from {}", path.display());

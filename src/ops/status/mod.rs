@@ -105,7 +105,7 @@ pub(crate) fn inspect(
     let ends = reads_ends.then(|| partition_ends(host, &facts)).flatten();
     let total = |sum: u64| unreadable.is_empty().then_some(sum);
     let partitions = || listing.partitions();
-    let state_dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
+    let state_dir = context.state_path();
     let jobs = state_dir.and_then(|dir| list_jobs(dir).ok()).unwrap_or_default();
     let running = jobs.iter().filter(|job| job.state == JobState::Running);
     let status = BrokerStatus {
@@ -173,7 +173,7 @@ fn alarm(host: &Host, checked: &CheckedHost) -> Option<String> {
 
 /// Says how to continue or undo `job`, if it was killed.
 fn killed_job(context: &Context, job: &JobSummary) -> Option<String> {
-    let state_dir = &context.settings.state_dir.as_ref()?.value;
+    let state_dir = context.state_path()?;
     (job.state == JobState::Killed).then(|| {
         let advice = killed_job_advice(context, state_dir, &job.spec);
         format!("Job {}: {advice}", job.id)

@@ -12,10 +12,6 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::status::prometheus::{MetricsSubject, metrics};
 
 /// Replaces the file atomically, so that the collector never reads a part of it.
-///
-/// # Errors
-///
-/// `path` is inside a log dir, or cannot be written.
 pub(crate) fn write_metrics(context: &Context, host: &Host, report: &StatusReport, path: &Path) -> Result<(), OpError> {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let hint = "Name a file in the --collector.textfile.directory of node_exporter.";

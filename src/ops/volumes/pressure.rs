@@ -21,18 +21,17 @@ use super::watch::{
 use crate::client::{Client, ConfigResource, OffsetSpec, Recipient};
 use crate::context::clock;
 use crate::disk::{DeletedSegment, Storage, Volume, deleted_files_of, map_while_waiting};
-use crate::engine::{ActiveChange, AdminStore, read_cleaner_checkpoint, read_kept_share};
+use crate::engine::{ActiveChange, read_cleaner_checkpoint, read_kept_share};
 use crate::host::cluster::log_sizes;
 use crate::host::{Host, TopicSettings};
 use crate::log::catch_up::{FollowerEnd, FollowerPart, LeaderOnDisk, bytes_to_fetch};
 use crate::metadata::{ConfigSource, MetadataImage};
-use crate::observe::ProcessIdentity;
 use crate::ops::cleanup::cleaned_up_topics;
 use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::retention::EffectiveConfig;
 use crate::ops::retention::compaction::{MAX_KEY_SAMPLES, sample_keys};
 use crate::ops::retention::host_logs::cleaner_log;
-use crate::ops::startup::probe::starting_process;
+use crate::ops::startup::probe::{process_start, starting_process};
 use crate::ops::{Context, DataOrigin};
 use crate::plan::AdminAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
@@ -178,17 +177,9 @@ fn may_fill_by_other_files(load: &VolumeLoad) -> bool {
     load.is_served && is_proved_by(load.other_bytes(), load.space.free)
 }
 
-fn process_start(host: &Host) -> Option<Timestamp> {
-    let proc = Path::new("/proc");
-    ProcessIdentity::of(proc, host.broker_state.pid()?)?.began_ms(proc).map(Timestamp)
-}
-
 /// Returns the changes to the cluster that were made from this host, and are still in effect.
 fn active_changes(context: &Context, host: &Host) -> Vec<ActiveChange> {
-    let Some(state_dir) = &context.settings.state_dir else {
-        return Vec::new();
-    };
-    let mut changes = AdminStore::new(&state_dir.value).active_changes();
+    let mut changes = context.admin_store().map_or_default(|store| store.active_changes());
     changes.retain(|change| !change.plan.is_for_another(host.identity.cluster_id.as_deref()));
     changes
 }
@@ -208,7 +199,7 @@ fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, 
 
 /// Returns the temporary quota for all producers among the `changes`.
 fn quota(context: &Context, changes: &[ActiveChange]) -> Option<Quota> {
-    let store = AdminStore::new(&context.settings.state_dir.as_ref()?.value);
+    let store = context.admin_store()?;
     let quotas = changes.iter().filter_map(|change| match change.plan.act {
         AdminAction::ProducerQuota { client_id: None, bytes_per_s, .. } if !store.is_lasting(&change.hash) => {
             Some((change.since, bytes_per_s))
@@ -238,8 +229,7 @@ fn add_moves(volumes: &mut [ListedVolume]) {
 /// Gives each replica the retention limits of its topic, if they are known for certain. A compacted replica that the
 /// log cleaner no longer works on grows without a limit.
 fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings) {
-    let version = host.version.version;
-    let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), version).without(host.config_edits());
+    let config = EffectiveConfig::in_effect(host, topics);
     let broker = BrokerRules { remote_storage: true, ..config.broker_rules() };
     let limits_of = |topic: &str| {
         let (settings, error) = config.of(topic);
@@ -334,10 +324,9 @@ fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, imag
     let _ = std::thread::scope(|scope| scope.spawn(ask).join());
     for (partition, replica) in volume.replicas().filter(|(_, replica)| is_catching_up(replica)) {
         if let Some(answer) = sizes.get(partition) {
-            let segments = replica.segments.iter();
-            let segments: Vec<_> = segments
-                .map(|segment| FollowerPart { start: Offset(segment.base_offset), bytes: segment.bytes })
-                .collect();
+            let part =
+                |segment: &SegmentTimes| FollowerPart { start: Offset(segment.base_offset), bytes: segment.bytes };
+            let segments: Vec<_> = replica.segments.iter().map(part).collect();
             let end = FollowerEnd::AtLeast(segments.last().map_or(Offset(0), |active| active.start));
             replica.incoming = bytes_to_fetch(&segments, end, answer.log).bytes;
             replica.leader = Some(Trace::of_sizes(&answer.sizes));
@@ -403,8 +392,8 @@ async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: 
         let mut logs: Vec<_> = logs.into_iter().filter(|log| partitions.contains(&log.0)).collect();
         logs.sort_unstable_by_key(|log| Reverse(log.1));
         let all: Vec<_> = logs.iter().map(|log| log.0.clone()).collect();
-        let starts = client.offsets(leader, OffsetSpec::LocalLogStart, &all).await.unwrap_or_default();
-        let ends = client.offsets(leader, OffsetSpec::LogEnd, &all).await.unwrap_or_default();
+        let starts = client.known_offsets(leader, OffsetSpec::LocalLogStart, &all).await.unwrap_or_default();
+        let ends = client.known_offsets(leader, OffsetSpec::LogEnd, &all).await.unwrap_or_default();
         let times: Vec<Timestamp> = windows.iter().map(|seconds| Timestamp(now.0 - seconds * 1000)).collect();
         let largest = all.get(..MAX_REPLICAS).unwrap_or(&all);
         let mut answers = Vec::new();
@@ -412,9 +401,7 @@ async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: 
             answers.push(client.first_since(leader, *at, largest).await.unwrap_or_default());
         }
         for (partition, bytes) in logs {
-            let (Some(&Ok(Some(start))), Some(&Ok(Some(end)))) = (starts.get(&partition), ends.get(&partition)) else {
-                continue;
-            };
+            let Some((&start, &end)) = starts.get(&partition).zip(ends.get(&partition)) else { continue };
             let since: Option<Vec<_>> = answers.iter().map(|answer| answer.get(&partition)?.latest(end)).collect();
             let count = |to: i64| u128::from(to.min(end.0).max(start.0).abs_diff(start.0));
             let size = |to: i64| u64::try_from(u128::from(bytes) * count(to) / count(end.0).max(1)).unwrap_or(0);
@@ -461,12 +448,12 @@ fn add_cleaner_progress(volume: &mut ListedVolume, disk: &dyn Storage) {
 /// Corrects the cleaner's history by a sample of the keys, if the largest compacted topics may fill the volume.
 fn add_key_samples(volume: &mut ListedVolume, host: &Host) {
     let load = &mut volume.load;
-    let least = load.space.total / NOTABLE_TOPIC_DIVISOR;
+    let min_bytes = load.space.total / NOTABLE_TOPIC_DIVISOR;
     let mut sizes: BTreeMap<UsageCause, u64> = BTreeMap::new();
     for replica in load.busiest().into_iter().filter(|replica| replica.is_compacted()) {
         *sizes.entry(replica.cause.clone()).or_default() += replica.log_bytes();
     }
-    let mut topics: Vec<_> = sizes.into_iter().filter(|(_, bytes)| *bytes >= least).collect();
+    let mut topics: Vec<_> = sizes.into_iter().filter(|(_, bytes)| *bytes >= min_bytes).collect();
     if topics.is_empty() || !Projection::of(load).depends_on_cleaner() {
         return;
     }
@@ -499,8 +486,8 @@ fn cleaner_checkpoint(disk: &dyn Storage, log_dir: &Path) -> Vec<(PathBuf, Offse
 /// Returns the deleted files that the broker still has open, if they take much of the volume. It waits up to
 /// `CLOSING_MS`, so that files which Kafka is about to close do not count.
 fn held_files(load: &VolumeLoad, host: &Host) -> Option<HeldFiles> {
-    let least = load.space.total / NOTABLE_HELD_DIVISOR;
-    if load.other_bytes() < least {
+    let min_bytes = load.space.total / NOTABLE_HELD_DIVISOR;
+    if load.other_bytes() < min_bytes {
         return None;
     }
     let pid = host.broker_state.pid()?;
@@ -510,15 +497,15 @@ fn held_files(load: &VolumeLoad, host: &Host) -> Option<HeldFiles> {
         let deadline = clock::now().0.saturating_sub_unsigned(ms);
         files.iter().filter(|file| file.changed_at.0 <= deadline).map(|file| file.allocated).sum()
     };
-    if held_for(0) < least {
+    if held_for(0) < min_bytes {
         return None;
     }
     let mut bytes = held_for(CLOSING_MS);
-    if bytes < least {
+    if bytes < min_bytes {
         std::thread::sleep(Duration::from_millis(CLOSING_MS));
         bytes = held_for(CLOSING_MS);
     }
-    if bytes < least {
+    if bytes < min_bytes {
         return None;
     }
     let has_served_segment = DeletedSegment::open_in(pid, &host.log_dirs).iter().any(DeletedSegment::is_served);

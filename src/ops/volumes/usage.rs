@@ -15,8 +15,8 @@ use crate::host::{Host, broken_dir};
 use crate::metadata::MetadataImage;
 use crate::observe::server_log::{DirFailure, FileTail, LineTime, LoggedStartups, ServerLogReader, dir_failures};
 use crate::observe::{DeviceErrors, log_file_of};
-use crate::ops::startup::probe::process_age_ms;
-use crate::ops::{Context, clock};
+use crate::ops::Context;
+use crate::ops::startup::probe::process_start;
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts, VolumeReport, VolumeRow};
 use crate::plan::{CORDONED_LOG_DIRS, is_cordoned};
 use crate::settings::is_writable;
@@ -26,12 +26,7 @@ use crate::terms::{Order, Timestamp};
 const MIN_GROWTH_BYTES: u64 = 16 << 20;
 
 /// Inspects the volumes of all log dirs, including those that cannot be listed. The files in them are not counted yet.
-/// `log` is the `server.log` that the operator named.
-pub(crate) fn inspect_volumes(host: &Host, log: Option<&Path>) -> Vec<VolumeFacts> {
-    inspect_volumes_and_log(host, log).0
-}
-
-/// Works like `inspect_volumes`, and also returns why `log` could not be used.
+/// `log` is the `server.log` that the operator named. The second result says why it could not be used.
 pub(crate) fn inspect_volumes_and_log(host: &Host, log: Option<&Path>) -> (Vec<VolumeFacts>, Option<String>) {
     let mut known = FailureLog::default();
     known.read(host, log);
@@ -85,7 +80,7 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
     let cordoned = cordoned(host, host.topics().image.as_deref(), &host.log_dirs);
     let mut facts = volume_facts(&host.log_dirs);
     // The log ends with the failures of the previous process until the new one has written to it.
-    let began = process_age_ms(host).map(|age| Timestamp(clock::now().0 - age));
+    let began = process_start(host);
     for of_dir in &mut facts {
         let dir = &of_dir.dir;
         let failure = failures.iter().find(|(failure, _)| Path::new(&failure.dir) == dir);
@@ -118,10 +113,10 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
 
 /// Returns the usage samples of earlier runs, and stores a new one if the state dir is writable.
 fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) -> Vec<UsedSample> {
-    let Some(state_dir) = &context.settings.state_dir else {
+    let Some(state_dir) = context.state_path() else {
         return Vec::new();
     };
-    let known = volume_samples(&state_dir.value);
+    let known = volume_samples(state_dir);
     let mut new: BTreeMap<&str, UsedSample> = BTreeMap::new();
     for facts in facts {
         if let (Some(volume), Some(space)) = (&facts.volume, facts.space) {
@@ -129,9 +124,9 @@ fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) -> Vec<Used
         }
     }
     let new: Vec<UsedSample> = new.into_values().collect();
-    if !context.now_given && context.forbidden().is_none() && is_writable(&state_dir.value) {
+    if !context.now_given && context.forbidden().is_none() && is_writable(state_dir) {
         // If this fails, the next run estimates the growth from file times instead.
-        let _ = keep_volume_samples(&state_dir.value, &known, &new);
+        let _ = keep_volume_samples(state_dir, &known, &new);
     }
     known
 }

@@ -26,7 +26,7 @@ use crate::format::quantity::counted;
 use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::inspection::ReadableRecords;
-use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
+use crate::metadata::{ConfigKey, ConfigLevels, LogConfig, MetadataImage};
 use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind};
 use crate::terms::{Uuid, shell};
 
@@ -112,12 +112,10 @@ impl<'a> TopicProtector<'a> {
     pub(super) fn new(records: &'a ReadableRecords, inputs: &'a MergeInputs<'a>, known: KnownSettings) -> Self {
         let defaults = inputs.brokers().map(|broker| {
             let levels = ConfigLevels {
-                told: None,
                 image: Some(&records.image),
                 broker_id: Some(broker.node_id),
-                named: None,
                 server_properties: &broker.setup.as_ref()?.properties,
-                moment: ConfigPhase::Running,
+                ..ConfigLevels::default()
             };
             LogConfig::resolve("", &levels).ok()
         });

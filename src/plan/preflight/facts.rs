@@ -7,11 +7,12 @@ use std::sync::Arc;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::log::GapSearch;
 use crate::metadata::MetadataImage;
 use crate::plan::EntryKind;
-use crate::terms::{FileError, KafkaVersion, Offset, Order, Timestamp, Uuid};
+use crate::terms::{FileError, KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid};
 
 /// Everything that Kafka's startup depends on. An unknown fact is `None`, and the rules that need it are skipped.
 #[derive(Debug, Clone)]
@@ -267,6 +268,11 @@ pub(crate) struct ListedSegment {
 }
 
 impl PartitionFacts {
+    /// Returns the partition, unless this is a `-stray`, `-future` or `-delete` dir.
+    pub(crate) fn current_partition(&self) -> Option<&TopicPartition> {
+        if let DirName::Normal(partition) = &self.parsed { Some(partition) } else { None }
+    }
+
     /// Returns the topic id, if `partition.metadata` is valid.
     pub(crate) fn topic_id(&self) -> Option<Uuid> {
         let metadata = PartitionMetadataFile::parse(self.metadata.bytes()?).ok()?;
@@ -353,6 +359,12 @@ impl LogDirFacts {
 
     pub(crate) fn directory_id(&self) -> Option<Uuid> {
         self.meta_properties()?.directory_id
+    }
+
+    /// Returns the offset checkpoint in the file `name`, if it is valid.
+    pub(crate) fn offset_checkpoint(&self, name: &str) -> Option<OffsetCheckpoint> {
+        let checkpoint = self.checkpoints.iter().find(|checkpoint| checkpoint.name == name)?;
+        OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()
     }
 
     /// Checks whether `meta.properties` has version 1, which is for KRaft.

@@ -8,7 +8,7 @@ use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::read_node_files;
 use krescue::testing::format::properties::Properties;
 use krescue::testing::metadata::{
-    ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, LogConfig, MetadataImage, fold_dir,
+    ConfigLevels, ConfigSource, FoldFinding, FoldedDir, FollowedDir, LogConfig, MetadataImage, fold_dir,
 };
 use serde_json::Value;
 use test_support::config_text::{as_text, source_number};
@@ -147,12 +147,10 @@ fn topic_config_values_and_sources_match_the_broker() {
         let image = image_when_told(&node);
         let server_properties = server_properties(&node);
         let levels = ConfigLevels {
-            told: None,
             image: Some(&image),
             broker_id: Some(1),
-            named: None,
             server_properties: &server_properties,
-            moment: ConfigPhase::Running,
+            ..ConfigLevels::default()
         };
         let configs = node.told["configs"].as_object().unwrap();
         for (resource, told) in configs {

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use krescue::terms::Timestamp;
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::{LogDirUse, RetentionSpec, read_retention};
-use krescue::testing::metadata::{ConfigLevels, ConfigPhase, LogConfig};
+use krescue::testing::metadata::{ConfigLevels, LogConfig};
 use krescue::testing::plan::retention::{
     BrokerRules, LogFacts, RetentionLimits, RetentionReason, RetentionVerdict, TimeSource, plan_retention,
 };
@@ -77,17 +77,7 @@ fn limits(topic: &str, case: &Value) -> RetentionLimits {
             named.insert(key.clone(), text(value));
         }
     }
-    let config = LogConfig::resolve(
-        topic,
-        &ConfigLevels {
-            told: None,
-            image: None,
-            broker_id: None,
-            named: Some(&named),
-            server_properties: &BTreeMap::new(),
-            moment: ConfigPhase::Running,
-        },
-    );
+    let config = LogConfig::resolve(topic, &ConfigLevels { named: Some(&named), ..ConfigLevels::default() });
     RetentionLimits::of(topic, &config.unwrap(), BrokerRules::default())
 }
 

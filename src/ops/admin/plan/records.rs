@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::client::{Client, ClusterMetadata, FirstSince, OffsetResult, OffsetSpec};
+use crate::client::{Client, ClusterMetadata, FirstSince, OffsetSpec};
 use crate::mirror::may_be_mirrored;
 use crate::ops::admin::facts::{sizes, unknown_partition};
 use crate::ops::admin::loss::{DeletedRanges, name_offline_replicas, name_split_transactions};
@@ -165,8 +165,8 @@ async fn cuts_on(
     readers: Option<&Readers>,
 ) -> Result<Vec<(TopicPartition, Cut)>, OpError> {
     // The high watermarks come first: a search that finds only older records says nothing about later ones.
-    let ends = client.offsets(leader, OffsetSpec::HighWatermark, partitions).await?;
-    let local_starts = client.offsets(leader, OffsetSpec::LocalLogStart, partitions).await?;
+    let ends = client.known_offsets(leader, OffsetSpec::HighWatermark, partitions).await?;
+    let local_starts = client.known_offsets(leader, OffsetSpec::LocalLogStart, partitions).await?;
     let sizes = sizes(client, leader).await.unwrap_or_default();
     let mut by_time: BTreeMap<Timestamp, Vec<TopicPartition>> = BTreeMap::new();
     for partition in partitions {
@@ -179,15 +179,14 @@ async fn cuts_on(
         searches.extend(client.first_since(leader, time, &partitions).await?);
     }
     // A tiered topic also loses the records that are only in remote storage.
-    let starts = client.offsets(leader, OffsetSpec::LogStart, partitions).await?;
+    let starts = client.known_offsets(leader, OffsetSpec::LogStart, partitions).await?;
     // A search by time fails on a corrupt batch, which may be what this plan is meant to delete.
     let future = Timestamp(clock::now().0.saturating_add(USUAL_SKEW_MS));
     let future = client.first_since(leader, future, partitions).await.unwrap_or_default();
     let mut cuts = Vec::new();
     for (partition, to) in partitions.iter().filter_map(|partition| Some((partition, *wanted.get(partition)?))) {
         let missing = || no_offsets(leader, partition);
-        let known =
-            |all: &BTreeMap<_, OffsetResult>| all.get(partition).and_then(|result| result.ok()?).ok_or_else(missing);
+        let known = |all: &BTreeMap<_, Offset>| all.get(partition).copied().ok_or_else(missing);
         let end = known(&ends)?;
         let local_start = known(&local_starts)?;
         let log_start = known(&starts)?;

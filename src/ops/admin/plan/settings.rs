@@ -117,10 +117,7 @@ async fn plan_config_changes(
 
 /// Returns the changes of a topic whose old values are saved, oldest first.
 pub(crate) fn saved_topic_changes(context: &Context, topic: &str) -> Vec<ActiveChange> {
-    let Some(dir) = &context.settings.state_dir else {
-        return Vec::new();
-    };
-    let mut kept = AdminStore::new(&dir.value).active_changes();
+    let mut kept = context.admin_store().map_or_default(|store| store.active_changes());
     kept.retain(|kept| matches!(&kept.plan.act, AdminAction::TopicConfigs { topic: of, .. } if of == topic));
     kept
 }
@@ -198,10 +195,9 @@ fn saved_quota_changes(
     client_id: Option<&str>,
     cluster_id: Option<&String>,
 ) -> Vec<(ActiveChange, Vec<QuotaChange>)> {
-    let Some(dir) = &context.settings.state_dir else {
+    let Some(store) = context.admin_store() else {
         return Vec::new();
     };
-    let store = AdminStore::new(&dir.value);
     let ours = store.active_changes().into_iter().filter(|kept| {
         let same =
             matches!(&kept.plan.act, AdminAction::ProducerQuota { client_id: of, .. } if of.as_deref() == client_id);
@@ -268,7 +264,7 @@ async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminReq
 }
 
 pub(crate) fn unreadable_changes(context: &Context) -> Vec<String> {
-    context.settings.state_dir.as_ref().map_or_default(|dir| AdminStore::new(&dir.value).unreadable())
+    context.admin_store().map_or_default(|store| store.unreadable())
 }
 
 /// Returns the error of a restore that found no saved value. `text` applies only if all saved changes could be read.

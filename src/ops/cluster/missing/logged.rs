@@ -92,10 +92,7 @@ fn topic_id_of(host: &Host, loss: &LoggedLoss) -> Option<Uuid> {
 }
 
 fn stored_losses(context: &Context, host: &Host) -> Result<Vec<StoredLoss>, EngineError> {
-    match &context.settings.state_dir {
-        Some(dir) => LossStore::new(&dir.value, &host.log_dirs).read(),
-        None => Ok(Vec::new()),
-    }
+    context.state_path().map_or(Ok(Vec::new()), |dir| LossStore::new(dir, &host.log_dirs).read())
 }
 
 /// Stores the losses that the server log shows, so that its rotated files can be deleted.
@@ -144,9 +141,7 @@ pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecord
                 continue;
             }
             let problem = Problem::of_finding(&finding(loss, since, &entry), Some(&dir.path));
-            found
-                .problems
-                .push(Problem { kind: ProblemKind::Other("logged_loss"), ..problem.partition(&loss.partition) });
+            found.problems.push(problem.kind(ProblemKind::Other("logged_loss")).partition(&loss.partition));
             found.losses.push(entry);
         }
     }

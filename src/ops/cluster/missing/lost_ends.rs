@@ -23,8 +23,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{Holder, MissingRecords, Replica, TIMEOUT};
 use crate::client::{EpochRequest, OffsetSpec};
 use crate::engine::{CommitReach, read_accepted_losses, read_broker_epoch};
-use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, HIGH_WATERMARK_CHECKPOINT};
-use crate::format::meta_properties::MetaProperties;
+use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::BrokerImage;
 use crate::ops::metadata::committed_image;
@@ -104,8 +103,7 @@ pub(super) fn report_old_dirs<'a>(
 
 /// Checks whether the broker used `dir` until the end of `run`. The controller drops a failed dir from the registration.
 fn was_online(broker: &Holder<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>) -> bool {
-    let id = (dir.meta.bytes()).and_then(|bytes| MetaProperties::parse(bytes).ok()?.directory_id);
-    match run.filter(|run| !run.log_dirs.is_empty()).zip(id) {
+    match run.filter(|run| !run.log_dirs.is_empty()).zip(dir.directory_id()) {
         Some((run, id)) => run.log_dirs.contains(&id),
         None => broker.host.candidate.has_configured_log_dirs() && broker.facts.exits_on_failure_of(&dir.path),
     }
@@ -119,7 +117,7 @@ fn has_led_since(broker: &Holder<'_>, held: &[&Replica<'_>], is_marked: bool) ->
         let stored = image.and_then(|image| image.partition(replica.partition));
         // An epoch without a leader is the one that the stop began.
         let led = stored.map(|state| state.leader_epoch.0.saturating_sub(state.leader.is_none().into()));
-        let known = super::epochs(replica.log).last().map(|last| last.epoch.0).max(led)?;
+        let known = replica.log.last_epoch().map(|last| last.epoch.0).max(led)?;
         Some(replica.leader_epoch?.0.saturating_sub(known))
     });
     lags.min() >= Some(EPOCHS_TO_NEXT_STOP)
@@ -173,8 +171,7 @@ fn old_dir_problem(broker: &Holder<'_>, dir: &LogDirFacts, held: &[&Replica<'_>]
     let text = format!(
         "This log dir is older than the broker's last run, as after a restore from a snapshot. {evidence}. {effect}."
     );
-    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    Problem { kind: ProblemKind::OldDisk, ..problem.severity(Severity::Warning).dir(&dir.path).next(next) }
+    Problem::warning(FindingCode::HostAdvice, text).kind(ProblemKind::OldDisk).dir(&dir.path).next(next)
 }
 
 /// Reports the partitions in which a consumer group has committed beyond the log end.
@@ -275,10 +272,8 @@ pub(super) fn own_writes_problem(
 ) -> Option<Problem> {
     let cluster = broker.host.cluster()?;
     let image = broker.facts.image.as_ref()?;
-    let exposed = dir.logs().filter(|log| {
-        !log.parsed.is_cluster_metadata()
-            && matches!(&log.parsed, DirName::Normal(partition) if !cluster.leaders.contains_key(partition))
-    });
+    let is_unled = |partition| !cluster.leaders.contains_key(partition);
+    let exposed = dir.logs().filter(|log| log.current_partition().is_some_and(is_unled));
     let exposed: Vec<_> = exposed.map(|log| log.dir_name.clone()).collect();
     exposed.first()?;
     let whole = plan.partitions().filter(|log| log.verdict.reaches_end() && !log.findings.iter().any(Finding::is_cut));
@@ -306,10 +301,10 @@ pub(super) fn own_writes_problem(
             // A leader that has deleted all records of an epoch answers with its log start offset. That only grows, so
             // it is asked second.
             let partitions: Vec<_> = answers.keys().cloned().collect();
-            let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions);
+            let starts = client.known_offsets(leader, OffsetSpec::LogStart, &partitions);
             let starts = timeout_at(deadline, starts).await.ok()?.unwrap_or_default();
             let short = asked.iter().find_map(|request| {
-                let start = (*starts.get(&request.partition)?.as_ref().ok()?)?;
+                let start = *starts.get(&request.partition)?;
                 let answer = answers.get(&request.partition)?.as_ref().ok()?;
                 let ours = *ends.get(&request.partition)?;
                 let theirs = answer.end?;
@@ -328,7 +323,6 @@ pub(super) fn own_writes_problem(
          and no leader has them.",
         names(&exposed)
     );
-    let mut problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    problem.kind = ProblemKind::Other("own_writes");
-    Some(problem.severity(Severity::Warning).dir(&dir.path).next(restore_advice()))
+    let problem = Problem::warning(FindingCode::HostAdvice, text).kind(ProblemKind::Other("own_writes"));
+    Some(problem.dir(&dir.path).next(restore_advice()))
 }

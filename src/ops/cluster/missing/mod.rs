@@ -13,15 +13,13 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::format::file_name::{DirName, FileKind, segment_file_name};
-use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
+use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::host::{Host, HostAccess, Network};
 use crate::metadata::MetadataImage;
 use crate::ops::Context;
 use crate::ops::check::rule_facts;
 use crate::ops::offline::repeated_options;
-use crate::ops::retention::EffectiveConfig;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{AcceptedLoss, LossEntry};
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
@@ -117,7 +115,7 @@ impl MissingRecords {
 
     /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
     fn while_running(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Self> {
-        facts.dirs.iter().flat_map(LogDirFacts::logs).find(|log| removed_segments::is_suspect(log))?;
+        facts.logs().find(|(_, log)| removed_segments::is_suspect(log))?;
         let search = |host: &Host| {
             Self::search(context, host, facts, |broker, replicas, found| {
                 removed_segments::report_removed_head(broker, replicas, found);
@@ -176,8 +174,7 @@ impl MissingRecords {
             return found;
         };
         let broker = Holder { id, context, host, facts };
-        let logs = (facts.dirs.iter()).flat_map(|dir| dir.logs().map(move |log| (dir, log)));
-        let replicas: Vec<_> = logs.filter_map(|(dir, log)| broker.replica(dir, log)).collect();
+        let replicas: Vec<_> = facts.logs().filter_map(|(dir, log)| broker.replica(dir, log)).collect();
         report(&broker, &replicas, &mut found);
         found
     }
@@ -186,9 +183,7 @@ impl MissingRecords {
 impl<'a> Holder<'a> {
     /// Returns `None` for a dir that the metadata does not assign to this broker.
     fn replica(&self, dir: &'a LogDirFacts, log: &'a PartitionFacts) -> Option<Replica<'a>> {
-        let DirName::Normal(partition) = &log.parsed else {
-            return None;
-        };
+        let partition = log.current_partition()?;
         let (topic_id, assigned, isr, leader, leader_epoch) = if let Some(cluster) = self.host.cluster() {
             let state = cluster.metadata.partitions.get(partition)?;
             let id = cluster.metadata.topic_ids.get(&partition.topic).copied();
@@ -201,15 +196,8 @@ impl<'a> Holder<'a> {
         };
         let ours = log.topic_id();
         let is_same_topic = ours.zip(topic_id).is_none_or(|(ours, id)| ours == id);
-        (is_same_topic && assigned.contains(&self.id)).then_some(Replica {
-            dir,
-            log,
-            partition,
-            assigned,
-            isr,
-            leader,
-            leader_epoch,
-        })
+        let is_assigned = is_same_topic && assigned.contains(&self.id);
+        is_assigned.then_some(Replica { dir, log, partition, assigned, isr, leader, leader_epoch })
     }
 
     fn image(&self) -> Option<&'a MetadataImage> {
@@ -219,17 +207,8 @@ impl<'a> Holder<'a> {
         self.facts.image.as_deref().or(fallback)
     }
 
-    fn config(&self) -> EffectiveConfig {
-        EffectiveConfig::new(&self.host.candidate, self.host.topics(), Some(self.id), self.facts.version)
-            .without(self.host.config_edits())
-    }
-
     fn checkpoints(&self, name: &str) -> HashMap<&'a Path, OffsetCheckpoint> {
-        let parsed = self.facts.dirs.iter().filter_map(|dir| {
-            let bytes = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == name)?.file.bytes()?;
-            Some((dir.path.as_path(), OffsetCheckpoint::parse(bytes).ok()?))
-        });
-        parsed.collect()
+        self.facts.dirs.iter().filter_map(|dir| Some((dir.path.as_path(), dir.offset_checkpoint(name)?))).collect()
     }
 
     /// Returns how a replica gets back the records that Kafka does not fetch again.
@@ -260,9 +239,4 @@ impl<'a> Holder<'a> {
     fn is_last_in_sync(&self, replica: &Replica<'_>) -> bool {
         replica.assigned == [self.id] || replica.isr == [self.id]
     }
-}
-
-fn epochs(log: &PartitionFacts) -> Vec<EpochEntry> {
-    let parsed = log.epochs.bytes().map(leader_epoch_checkpoint::parse);
-    parsed.and_then(Result::ok).unwrap_or_default()
 }

@@ -51,7 +51,7 @@ impl<'a> Head<'a> {
         let segment = *replica.log.segments().first()?;
         let end = segment.base_offset;
         let leader = broker.host.cluster().and_then(|cluster| cluster.leaders.get(replica.partition));
-        let recorded = super::epochs(replica.log).first().map(|epoch| epoch.start_offset);
+        let recorded = first_epoch_start(replica.log);
         let first = leader.map(|leader| leader.local_start).or(recorded)?.max(checkpointed);
         if first >= end {
             return None;
@@ -129,7 +129,7 @@ impl<'a> Head<'a> {
 }
 
 pub(super) fn report_removed_head(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
-    let config = broker.config();
+    let config = EffectiveConfig::in_effect(broker.host, broker.host.topics());
     let starts = broker.checkpoints(LOG_START_CHECKPOINT);
     let is_down = broker.host.broker_state.is_down();
     let heads = replicas
@@ -233,12 +233,16 @@ fn last_indexed_of_deleted(disk: &dyn Storage, dir: &Path, base: Offset) -> Opti
 /// Checks whether the leader epochs of a topic's log begin before its first segment.
 pub(super) fn is_suspect(log: &PartitionFacts) -> bool {
     let base = log.segments().first().map(|segment| segment.base_offset);
-    !log.parsed.is_cluster_metadata() && super::epochs(log).first().is_some_and(|epoch| Some(epoch.start_offset) < base)
+    first_epoch_start(log).is_some_and(|start| Some(start) < base)
+}
+
+fn first_epoch_start(log: &PartitionFacts) -> Option<Offset> {
+    Some(log.leader_epochs()?.first()?.start_offset)
 }
 
 /// Reports the offsets that replicas lack between two of their segments, compared with their leaders.
 pub(super) fn report_removed_middle(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
-    let config = broker.config();
+    let config = EffectiveConfig::in_effect(broker.host, broker.host.topics());
     let cleaned = broker.checkpoints(CLEANER_CHECKPOINT);
     let mut gaps = Vec::new();
     for replica in

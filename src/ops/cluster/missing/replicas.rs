@@ -8,12 +8,10 @@ use std::collections::BTreeSet;
 
 use super::logged::created_partitions;
 use crate::engine::CommitReach;
-use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::{counted, short_list};
 use crate::host::Host;
 use crate::host::ports::is_dedicated_controller;
 use crate::log::{FindingCode, Severity};
-use crate::metadata::{MetadataImage, PartitionImage};
 use crate::plan::loss::{LossAccount, LossCause, RecordState};
 use crate::plan::preflight::{
     DirListing, LogDirFacts, PartitionHistory, Problem, ProblemKind, StartupEffect, StartupFacts, not_checked,
@@ -91,7 +89,8 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
         return Vec::new();
     };
     // A log dir that is unreadable or not formatted may be their home, and has a finding of its own.
-    let Some(metas) = facts.dirs.iter().map(meta_properties).collect::<Option<Vec<_>>>() else {
+    let meta = |dir: &LogDirFacts| if dir.state == DirListing::Listed { dir.meta_properties() } else { None };
+    let Some(metas) = facts.dirs.iter().map(meta).collect::<Option<Vec<_>>>() else {
         return Vec::new();
     };
     let configured: Option<BTreeSet<Uuid>> = metas.iter().map(|meta| meta.directory_id).collect();
@@ -102,8 +101,13 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
     let created = LazyCell::new(|| created_partitions(host));
     let commits = LazyCell::new(|| host.commit_reader(host.context(), Some(CommitReach::Newest))().committed);
 
+    let on_disk: BTreeSet<&str> = facts.logs().map(|(_, log)| log.dir_name.as_str()).collect();
     let mut missing = Vec::new();
-    for (partition, known) in without_dirs(image, node, facts) {
+    for (topic, number, known) in image.partitions() {
+        if !known.replicas.contains(&node) || on_disk.contains(format!("{topic}-{number}").as_str()) {
+            continue;
+        }
+        let partition = TopicPartition::new(topic, number);
         let standing = if known.isr.iter().all(|id| *id == node) {
             Standing::Sole
         } else if known.isr.contains(&node) {
@@ -111,8 +115,7 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
         } else {
             Standing::OutOfSync
         };
-        let position = known.replicas.iter().position(|id| *id == node);
-        let dir = position.and_then(|at| known.directories.get(at).copied());
+        let dir = known.directory_of(node);
         let is_new = || known.leader_epoch.0 == 0 && history.is_new(&partition);
         let was_created =
             || reports_dirs && dir.is_some_and(|dir| !dir.is_reserved()) || created.contains(&partition.to_string());
@@ -134,35 +137,9 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
     missing
 }
 
-fn meta_properties(dir: &LogDirFacts) -> Option<MetaProperties> {
-    if dir.state != DirListing::Listed {
-        return None;
-    }
-    MetaProperties::parse(dir.meta.bytes()?).ok()
-}
-
-fn without_dirs<'a>(
-    image: &'a MetadataImage,
-    node: i32,
-    facts: &StartupFacts,
-) -> Vec<(TopicPartition, &'a PartitionImage)> {
-    let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
-    let on_disk: BTreeSet<&str> = logs.map(|log| log.dir_name.as_str()).collect();
-    let mut missing = Vec::new();
-    for (topic, of_topic) in image.topics() {
-        for (number, partition) in of_topic.partitions.numbered() {
-            if partition.replicas.contains(&node) && !on_disk.contains(format!("{topic}-{number}").as_str()) {
-                missing.push((TopicPartition::new(topic, *number), partition));
-            }
-        }
-    }
-    missing
-}
-
 /// Checks whether a missing partition has a `-delete`, `-stray` or `-future` dir.
 fn has_renamed_dir(facts: &StartupFacts, partition: &TopicPartition) -> bool {
-    let mut logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
-    logs.any(|log| log.parsed.partition() == Some(partition))
+    facts.logs().any(|(_, log)| log.parsed.partition() == Some(partition))
 }
 
 /// Reports the missing replicas, as far as that needs no answer of the cluster.
@@ -204,7 +181,7 @@ pub(crate) fn problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     if refetched > 0 {
         let text = format!("A former log dir held {} that other brokers had in sync.", counted(refetched, "partition"));
         let note = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(Severity::Routine);
-        problems.push(Problem { kind: ProblemKind::NewDisk, ..note });
+        problems.push(note.kind(ProblemKind::NewDisk));
     }
     problems
 }
@@ -243,5 +220,5 @@ fn names_text(partitions: Vec<&TopicPartition>) -> Option<String> {
 
 fn problem(text: String, severity: Severity) -> Problem {
     let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(severity).next(RESTORE);
-    Problem { kind: ProblemKind::Other("log_dir"), ..problem }
+    problem.kind(ProblemKind::Other("log_dir"))
 }

@@ -7,7 +7,7 @@ use super::super::fixtures::{NOW, broker, dirs, listed};
 use super::super::session::Session;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
-use crate::metadata::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
+use crate::metadata::{CleanupPolicy, ConfigLevels, ConfigSource, LogConfig, SettingsTable};
 use crate::plan::retention::{
     BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog,
     RetentionLimits, SegmentFacts, TimeSource, TopicPlacement,
@@ -66,14 +66,7 @@ fn settings() -> SettingsTable {
         owned.collect()
     };
     let properties = pairs(&[("log.retention.hours", "24"), ("log.roll.hours", "6")]);
-    let levels = ConfigLevels {
-        told: None,
-        image: None,
-        broker_id: Some(3),
-        named: None,
-        server_properties: &properties,
-        moment: ConfigPhase::Running,
-    };
+    let levels = ConfigLevels { broker_id: Some(3), server_properties: &properties, ..ConfigLevels::default() };
     let own = pairs(&[("retention.bytes", "734003200"), ("retention.ms", "604800000")]);
     SettingsTable::new(&levels, BTreeMap::from([("orders".to_owned(), own)]), BTreeMap::new())
 }
