@@ -44,8 +44,8 @@ use crate::plan::retention::WhatIf;
 use crate::plan::volumes::Fit;
 use crate::plan::{Class, GroupBelow, RecoveryPlan};
 use crate::present::cleanup::list::{self, CleanupList};
-use crate::present::cleanup::offer::FreeOffer;
-use crate::present::cleanup::summary::{CleanupSummary, DeletionGroup, empty_headline, headline, record_class};
+use crate::present::cleanup::offer::{FreeOffer, STARTUP_READ_RATE};
+use crate::present::cleanup::summary::{DeletionGroup, deletion_groups, empty_headline, headline, record_class};
 use crate::present::cleanup::{self, shared_cost_text, short_dir};
 use crate::present::confirm::class_label;
 use crate::present::offline::request::Request;
@@ -236,13 +236,11 @@ fn report_draft(
     }
     write_offer(run, host, &request, cleanup, made)?;
     // No step can be planned for a time of --now.
-    if run.live_step.is_none() && !depends_on_given_time(run.context, made) {
+    if depends_on_given_time(run.context, made) {
+        run.note(&output::lines(["", "This is a preview for the time of --now. Remove --now to apply a cleanup."]))?;
+    } else if run.live_step.is_none() {
         let better = Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss(&request, cleanup);
         run.better_step = better.map(|proposal| proposal.shown);
-    }
-    if depends_on_given_time(run.context, made) {
-        let text = "This is a preview for the time of --now. Remove --now to apply a cleanup.";
-        run.note(&output::lines(["", text]))?;
     }
     Ok(())
 }
@@ -282,7 +280,6 @@ fn write_offer(
     let too_full: Vec<_> = too_full.collect();
     let is_listed = request.goal.has_list();
     if run.json && is_listed {
-        offer.commands = cleanup.single_commands(made, offer.target);
         offer.costless.extend(cleanup.selection.remedies.iter().filter_map(file_finding));
     } else if is_listed && cleanup.selection.deletes_records() {
         // The rows that lose records can push a heap dump out of the list, so the largest one is named separately.
@@ -327,7 +324,8 @@ fn write_offer(
     if is_listed {
         write_list_json(&mut json, &list)?;
     }
-    for remedy in &offer.commands {
+    let commands = if is_listed { cleanup.single_commands(offer.target) } else { Vec::new() };
+    for remedy in &commands {
         let line = RemedyCommandLine {
             class: cleanup.command_class(remedy),
             allocated: remedy.freed,
@@ -404,13 +402,8 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
             return Ok(());
         }
         Err(error) => {
-            return Err(when_running(
-                error,
-                format!(
-                    "For a log dir that the broker has taken offline, use {}.",
-                    CommandLine::cleanup().while_running()
-                ),
-            ));
+            let command = CommandLine::cleanup().while_running();
+            return Err(when_running(error, format!("For a log dir that the broker has taken offline, use {command}.")));
         }
     };
     let mut choices = vec![
@@ -492,7 +485,6 @@ impl CleanupText<'_> {
     fn write(&self, out: &mut dyn Write) -> io::Result<()> {
         let made = self.made;
         let offer = self.offer;
-        let summary = CleanupSummary::of(&made.chosen, &made.leftovers, &made.logs);
         let has_warnings = !self.findings.is_empty() || !offer.notes.is_empty();
         if made.chosen.is_empty() && !self.list.remedies.iter().any(|remedy| remedy.is_marked) {
             let is_about_segments = self.goal.takes_segments();
@@ -509,7 +501,7 @@ impl CleanupText<'_> {
             write_list(out, &self.list)?;
             self.write_manual_remedies(out)?;
         } else {
-            write_groups(out, "Will be deleted", &summary.selected, self.least_risk)?;
+            write_groups(out, &deletion_groups(&made.chosen, &made.leftovers, &made.logs), self.least_risk)?;
         }
         write_kept(out, offer)?;
         if has_warnings {
@@ -549,10 +541,10 @@ fn risk_style(class: Class) -> Style {
     }
 }
 
-/// Writes groups under a title, with a subtitle for each risk.
-fn write_groups(out: &mut dyn Write, title: &str, groups: &[DeletionGroup<'_>], least_risk: Class) -> io::Result<()> {
+/// Writes the groups of deletions, with a subtitle for each risk.
+fn write_groups(out: &mut dyn Write, groups: &[DeletionGroup<'_>], least_risk: Class) -> io::Result<()> {
     if !groups.is_empty() {
-        writeln!(out, "\n{}", output::heading(title))?;
+        writeln!(out, "\n{}", output::heading("Will be deleted"))?;
     }
     for (class, groups) in output::group_by(groups, |group| group.cost.class().max(least_risk)) {
         writeln!(out, "  {}", risk_style(class).paint(class_label(Some(class))))?;
@@ -578,12 +570,10 @@ fn write_list(out: &mut dyn Write, list: &CleanupList<'_>) -> io::Result<()> {
     if rows.is_empty() {
         return Ok(());
     }
-    let title = "Ways to free space, least loss first";
     writeln!(out)?;
-    paragraph(out, 0, output::heading(title))?;
+    paragraph(out, 0, output::heading("Ways to free space, least loss first"))?;
     let left = Align::Left;
-    let right = Align::Right;
-    let columns = [("", left), ("FREES", right), ("RISK", left), ("WHAT", left), ("ROW", left)];
+    let columns = [("", left), ("FREES", Align::Right), ("RISK", left), ("WHAT", left), ("ROW", left)];
     let mut table = Table::new(&columns);
     for group in rows.chunk_by(|a, b| a.group() == b.group()) {
         let mut group = group.to_vec();
@@ -672,9 +662,8 @@ fn write_served_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) 
     let limit = if output::verbose() { usize::MAX } else { MAX_SERVED_REMEDIES };
     let groups = list.remedies.chunk_by(|a, b| served_kind(a) == served_kind(b));
     let shown: Vec<&Remedy> = groups.flat_map(|group| group.iter().take(limit)).collect();
-    for remedy in &shown {
-        let earlier = shown.iter().take_while(|other| !std::ptr::eq(**other, *remedy));
-        let rank = earlier.filter(|other| served_kind(other) == served_kind(remedy)).count();
+    for (at, remedy) in shown.iter().enumerate() {
+        let rank = shown.iter().take(at).filter(|other| served_kind(other) == served_kind(remedy)).count();
         Foldable::Detail(rank).write(out, |out| {
             let (risk, class) = list::remedy_risk(remedy);
             let what = sentence(&list::remedy_title(remedy));
@@ -780,21 +769,19 @@ fn served_kind(remedy: &Remedy) -> &'static str {
 fn write_served_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
     let mut report = JsonReport::new(out);
     for (at, remedy) in list.remedies.iter().enumerate().filter(|(_, remedy)| has_command(remedy)) {
-        report.line_of(
-            "live_way",
-            &ServedRemedyLine {
-                what: served_kind(remedy),
-                text: list::remedy_title(remedy),
-                topic: remedy.topic(),
-                class: list::remedy_risk(remedy).1,
-                allocated: remedy.freed,
-                within_ms: remedy.within_ms,
-                brokers: &remedy.brokers,
-                best: list.recommended() == Some(at),
-                fit: remedy.fit().map(FitFields::of),
-                command: remedy_command(context, &list.dir, remedy).arguments(),
-            },
-        )?;
+        let line = ServedRemedyLine {
+            what: served_kind(remedy),
+            text: list::remedy_title(remedy),
+            topic: remedy.topic(),
+            class: list::remedy_risk(remedy).1,
+            allocated: remedy.freed,
+            within_ms: remedy.within_ms,
+            brokers: &remedy.brokers,
+            best: list.recommended() == Some(at),
+            fit: remedy.fit().map(FitFields::of),
+            command: remedy_command(context, &list.dir, remedy).arguments(),
+        };
+        report.line_of("live_way", &line)?;
     }
     Ok(())
 }
@@ -843,16 +830,14 @@ fn write_offer_json(report: &mut JsonReport<'_>, offer: &FreeOffer) -> io::Resul
     for text in &offer.notes {
         report.line_of("doubt", &WarningLine { text })?;
     }
-    report.line_of(
-        "boot_needs",
-        &StartupNeedsLine {
-            free_bytes: offer.startup_free,
-            read_bytes: offer.startup_reads,
-            seconds: offer.startup_seconds(),
-            bytes_per_s: offer.startup_rate,
-            measured: false,
-        },
-    )
+    let line = StartupNeedsLine {
+        free_bytes: offer.startup_free,
+        read_bytes: offer.startup_reads,
+        seconds: offer.startup_seconds(),
+        bytes_per_s: STARTUP_READ_RATE,
+        measured: false,
+    };
+    report.line_of("boot_needs", &line)
 }
 
 /// A row of the list that deletes stale files or old segments.

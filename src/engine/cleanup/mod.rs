@@ -25,11 +25,11 @@ use crate::engine::{EngineError, ReplicaLookup};
 use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
-    CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection, StaleFiles,
+    CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, SelectedSegments, Selection, StaleFiles,
     StaleProof, plan_cleanup,
 };
 use crate::plan::preflight::log_need;
-use crate::plan::{CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
+use crate::plan::{CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Verdict};
 use crate::terms::{KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid};
 
 /// Checks whether a stray or future directory is really obsolete, given its log dir, its name and its topic id if
@@ -63,10 +63,15 @@ pub struct CleanupSpec {
     pub beside_broker: bool,
     /// Looks up a partition's other replicas.
     pub replicas: ReplicaLookup,
-    /// Checks whether a stray or future directory is really obsolete.
     pub proof: ProofLookup,
-    /// Reads the consumer group commits.
     pub groups: GroupsLookup,
+}
+
+impl CleanupSpec {
+    /// Returns `wanted` if the cleanup keeps a backup. Without one, deleted files are not even read for hashing.
+    fn backup_rule(&self, wanted: Quarantine) -> Quarantine {
+        if self.quarantine.is_some() { wanted } else { Quarantine::Regenerable }
+    }
 }
 
 impl fmt::Debug for CleanupSpec {
@@ -82,7 +87,6 @@ impl fmt::Debug for CleanupSpec {
 /// A cleanup plan and the candidates that it was chosen from.
 #[derive(Debug)]
 pub struct CleanupDraft {
-    /// The plan, ready to be stored.
     pub made: DraftPlan,
     /// The chosen deletions, least costly first.
     pub chosen: CleanupPlan,
@@ -94,8 +98,6 @@ pub struct CleanupDraft {
     pub startup: StartupNeeds,
     /// The consumer group commits. They are not read if no segment is deleted.
     pub groups: GroupCommits,
-    /// The partitions on the volume to be freed.
-    pub partitions: Vec<PartitionBytes>,
 }
 
 /// An estimate of the resources that Kafka needs to start on some log dirs.
@@ -140,43 +142,33 @@ pub(crate) struct CleanupFiles {
 impl CleanupFiles {
     /// Lists the log dirs of `spec`.
     pub(crate) fn read(storage: &dyn Storage, spec: &CleanupSpec) -> Result<Self, EngineError> {
-        let mut dirs = Vec::new();
-        for path in &spec.log_dirs {
-            dirs.push(CleanupDir::read(storage, path)?);
-        }
+        let mut dirs = spec.log_dirs.iter().map(|path| CleanupDir::read(storage, path)).collect::<Result<Vec<_>, _>>()?;
         // While the broker runs, a cleanup is refused later if any file of its offline log dirs is open. So open files
         // need not be searched for here.
         let mut held = if spec.beside_broker { HeldSpace::default() } else { HeldSpace::new(&spec.log_dirs) };
+        let has_list = spec.goal.has_list();
+        let mut elsewhere = BTreeSet::new();
+        let mut leftovers = Vec::new();
+        let mut unfinished = BTreeSet::new();
         for dir in dirs.iter_mut().filter(|dir| spec.on.contains(&dir.facts.path)) {
             held.discount_files(&spec.goal, &dir.facts.path, &mut dir.logs);
-        }
-        let mut elsewhere = BTreeSet::new();
-        if spec.goal.has_list() {
-            for dir in dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path)) {
+            if has_list {
                 elsewhere.extend(dir.on_other_devices(storage)?);
             }
+            leftovers.extend(dir.leftovers(storage, spec));
+            let logs = dir.logs.iter().filter(|log| log.has_unfinished);
+            unfinished.extend(logs.map(|log| dir.facts.path.join(&log.name)));
         }
-        let leftovers: Vec<StaleFiles> = dirs
-            .iter()
-            .filter(|dir| spec.on.contains(&dir.facts.path))
-            .flat_map(|dir| dir.leftovers(storage, spec))
-            .filter(|of| {
-                let dir = of.log_dir.join(&of.dir_name);
-                let is_held = of.allocated == 0 && held.bytes_in(&dir) > 0;
-                !(elsewhere.contains(&dir) || is_held && spec.goal.has_list())
-            })
-            .collect();
-        let unfinished: BTreeSet<(PathBuf, String)> = dirs
-            .iter()
-            .flat_map(|dir| dir.logs.iter().map(move |log| (dir, log)))
-            .filter(|(_, log)| log.has_unfinished)
-            .map(|(dir, log)| (dir.facts.path.clone(), log.name.clone()))
-            .collect();
+        leftovers.retain(|stale| {
+            let dir = stale.log_dir.join(&stale.dir_name);
+            let is_held = stale.allocated == 0 && held.bytes_in(&dir) > 0;
+            !(elsewhere.contains(&dir) || is_held && has_list)
+        });
         let logs: Vec<FreeableLog> = spec
             .logs
             .iter()
             .filter(|log| spec.on.contains(&log.log_dir))
-            .filter(|log| !unfinished.contains(&(log.log_dir.clone(), log.dir_name.clone())))
+            .filter(|log| !unfinished.contains(&log.log_dir.join(&log.dir_name)))
             .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
             .map(|log| held.discount_segments(&spec.goal, with_evidence(spec, log)))
             .collect();
@@ -211,15 +203,12 @@ impl CleanupFiles {
             goal = ?spec.goal, stale = self.leftovers.len(), partitions = self.logs.len(), chosen = chosen.stale.len() + chosen.segments.len(),
             "Planned a cleanup"
         );
-        let startup = self.dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
-            let of_dir = dir.startup_needs();
-            StartupNeeds { free: sum.free.saturating_add(of_dir.free), reads: sum.reads.saturating_add(of_dir.reads) }
-        });
-        let choice = ChosenDeletions::new(&chosen, &self.leftovers, &self.logs, &groups);
+        let mut startup = StartupNeeds::default();
         let mut log_dirs = Vec::new();
         for dir in &self.dirs {
-            let mut plan = dir.plan(storage, spec, &choice);
-            add_remedies(storage, spec, (&mut plan, &dir.logs), selection)?;
+            dir.add_startup_needs(&mut startup);
+            let mut plan = dir.plan(storage, spec, &self.chosen_in(&dir.facts.path, &chosen, &groups));
+            add_remedies(storage, spec, &mut plan, &dir.logs, selection)?;
             log_dirs.push(plan);
         }
         let plan = RecoveryPlan {
@@ -235,20 +224,28 @@ impl CleanupFiles {
             beside_broker: spec.beside_broker,
             log_dirs,
         };
-        let partitions = self.partitions(&spec.on).map(|log| PartitionBytes {
-            log_dir: log.log_dir.to_owned(),
-            partition: log.partition.clone(),
-            allocated: log.allocated,
-        });
         Ok(CleanupDraft {
             made: DraftPlan { plan, staging: None },
             chosen,
             leftovers: self.leftovers.clone(),
             logs: self.logs.clone(),
             startup,
-            partitions: partitions.collect(),
             groups,
         })
+    }
+
+    /// Resolves the indexes in `chosen` that belong to `log_dir`.
+    fn chosen_in<'a>(&'a self, log_dir: &Path, chosen: &CleanupPlan, groups: &'a GroupCommits) -> ChosenInDir<'a> {
+        let mut stale: HashMap<&str, Vec<&StaleFiles>> = HashMap::new();
+        let all = chosen.stale.iter().filter_map(|at| self.leftovers.get(*at));
+        for files in all.filter(|files| files.log_dir == log_dir) {
+            stale.entry(&files.dir_name).or_default().push(files);
+        }
+        let segments = chosen.segments.iter().filter_map(|(at, selected)| {
+            let log = self.logs.get(*at).filter(|log| log.log_dir == log_dir)?;
+            Some((log.dir_name.as_str(), (log, *selected)))
+        });
+        ChosenInDir { stale, segments: segments.collect(), groups }
     }
 }
 
@@ -353,32 +350,27 @@ impl CleanupDir {
                 if kind == UsageKind::IndexCache && files.is_empty() && log.error.is_none() {
                     continue;
                 }
-                let proof = match kind {
-                    _ if files.iter().any(|file| !is_regular_file(file)) => {
-                        StaleProof::Missing("it contains something that is not a regular file".to_owned())
-                    }
-                    _ if log.error.is_some() => StaleProof::Missing(log.error.clone().unwrap_or_default()),
-                    UsageKind::IndexCache => StaleProof::Proved,
-                    _ => (spec.proof)(path, &log.parsed, topic_id(storage, &path.join(&log.name))),
+                let proof = if !files.iter().all(is_regular_file) {
+                    StaleProof::Missing("it contains something that is not a regular file".to_owned())
+                } else if let Some(error) = &log.error {
+                    StaleProof::Missing(error.clone())
+                } else if kind == UsageKind::IndexCache {
+                    StaleProof::Proved
+                } else {
+                    (spec.proof)(path, &log.parsed, topic_id(storage, &path.join(&log.name)))
                 };
                 found.push(leftover(kind, files, proof));
-                continue;
-            }
-            if kind == UsageKind::Metadata {
-                continue;
-            }
-            for (kind, files) in log.stale_files() {
-                found.push(leftover(kind, files, StaleProof::Proved));
+            } else if kind != UsageKind::Metadata {
+                let by_kind = log.stale_files().into_iter();
+                found.extend(by_kind.map(|(kind, files)| leftover(kind, files, StaleProof::Proved)));
             }
         }
         found
     }
 
-    /// Estimates what startup writes and reads here. After an unclean shutdown it scans the segments from the recovery
-    /// point on; after a clean one, none.
-    fn startup_needs(&self) -> StartupNeeds {
+    /// Adds an estimate of what startup writes and reads here.
+    fn add_startup_needs(&self, needs: &mut StartupNeeds) {
         const BLOCK: u64 = 4096;
-        let mut needs = StartupNeeds::default();
         for log in &self.logs {
             if matches!(log.parsed, DirName::Normal(_) | DirName::Future(_)) {
                 let scanned = log.startup_scan_sizes(&self.facts);
@@ -386,10 +378,9 @@ impl CleanupDir {
                 needs.reads = scanned.into_iter().fold(needs.reads, u64::saturating_add);
             }
         }
-        needs
     }
 
-    fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, choice: &ChosenDeletions<'_>) -> LogDirPlan {
+    fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, chosen: &ChosenInDir<'_>) -> LogDirPlan {
         let path = self.facts.path.clone();
         let new_start = |plan: &PartitionPlan| match &plan.verdict {
             Verdict::Delete(deletion) if deletion.deleted_segments > 0 => {
@@ -397,11 +388,10 @@ impl CleanupDir {
             }
             _ => None,
         };
-        let has_plan = |log: &&CleanupLog| {
-            log.parsed != DirName::RemoteLogIndexCache || !choice.leftovers(&path, &log.name).is_empty()
-        };
+        let has_plan =
+            |log: &&CleanupLog| log.parsed != DirName::RemoteLogIndexCache || chosen.stale.contains_key(log.name.as_str());
         let mut partitions = map_while_waiting(&self.logs.iter().filter(has_plan).collect::<Vec<_>>(), |log| {
-            let mut plan = log.plan(storage, spec, &path, &self.facts, choice);
+            let mut plan = log.plan(storage, spec, &self.facts, chosen);
             if new_start(&plan).is_some() {
                 trim_leader_epochs(storage, &path, &mut plan);
             }
@@ -431,54 +421,17 @@ impl CleanupDir {
 fn with_evidence(spec: &CleanupSpec, log: &FreeableLog) -> FreeableLog {
     let mut log = log.clone();
     if (spec.replicas)(&log.topic_partition).is_none() {
-        let past = log.segments.iter().take_while(|of| of.past_retention);
-        let count = past.count().max(log.presumed_past);
-        log.segments.truncate(count);
+        log.segments.truncate(log.given_up().max(log.presumed_past));
     }
     log
 }
 
-/// A log dir and the name of a directory in it.
-type DirKey<'a> = (&'a Path, &'a str);
-
-/// A log, the number of its oldest segments to delete, and their highest cost.
-type Oldest<'a> = (&'a FreeableLog, usize, DeletionCost);
-
-/// The chosen deletions, by directory.
-struct ChosenDeletions<'a> {
-    leftovers: HashMap<DirKey<'a>, Vec<&'a StaleFiles>>,
-    segments: HashMap<DirKey<'a>, Oldest<'a>>,
+/// The chosen deletions in one log dir, by the name of their directory.
+struct ChosenInDir<'a> {
+    /// The stale files are in the order of selection.
+    stale: HashMap<&'a str, Vec<&'a StaleFiles>>,
+    segments: HashMap<&'a str, (&'a FreeableLog, SelectedSegments)>,
     groups: &'a GroupCommits,
-}
-
-impl<'a> ChosenDeletions<'a> {
-    /// Resolves the indexes in `chosen`, which refer to `leftovers` and `logs`.
-    fn new(
-        chosen: &CleanupPlan,
-        leftovers: &'a [StaleFiles],
-        logs: &'a [FreeableLog],
-        groups: &'a GroupCommits,
-    ) -> Self {
-        let mut by_dir: HashMap<DirKey<'a>, Vec<&StaleFiles>> = HashMap::new();
-        for stale in chosen.stale.iter().filter_map(|at| leftovers.get(*at)) {
-            by_dir.entry((stale.log_dir.as_path(), stale.dir_name.as_str())).or_default().push(stale);
-        }
-        let segments = chosen.segments.iter().filter_map(|(at, segments)| {
-            let log = logs.get(*at)?;
-            Some(((log.log_dir.as_path(), log.dir_name.as_str()), (log, segments.count, segments.cost)))
-        });
-        Self { leftovers: by_dir, segments: segments.collect(), groups }
-    }
-
-    /// Returns the chosen stale files of a directory, in the order of selection.
-    fn leftovers<'s>(&'s self, log_dir: &'s Path, name: &'s str) -> &'s [&'s StaleFiles] {
-        self.leftovers.get(&(log_dir, name)).map_or(&[], Vec::as_slice)
-    }
-
-    /// Returns the chosen segments of a directory.
-    fn segments<'s>(&'s self, log_dir: &'s Path, name: &'s str) -> Option<Oldest<'s>> {
-        self.segments.get(&(log_dir, name)).copied()
-    }
 }
 
 #[cfg(test)]

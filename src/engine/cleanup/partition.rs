@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use super::{ChosenDeletions, CleanupSpec, Oldest};
+use super::{ChosenInDir, CleanupSpec};
 use crate::disk::{DiskEntryKind, ListedEntry, PackedListing, ReadOptions, Storage, WindowBuffer};
 use crate::engine::read::dir_facts::{DirFacts, read_whole};
 use crate::engine::read::file_metadata::stamps_of;
@@ -28,7 +28,8 @@ use crate::format::leader_epoch_checkpoint;
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, LeaderEpochs, Severity, UsageKind};
 use crate::plan::cleanup::{
-    DeletionCost, DeletionTotals, FreeableLog, FreeableSegment, GroupCommits, MirrorCopy, StaleFiles, groups_text,
+    DeletionCost, DeletionTotals, FreeableLog, FreeableSegment, GroupCommits, MirrorCopy, SelectedSegments, StaleFiles,
+    groups_text, synced_step,
 };
 use crate::plan::{
     FileStamp, GroupBelow, PartitionPlan, Quarantine, ReplicaEvidence, SegmentSummary, Step, StepAction, StepContent,
@@ -79,7 +80,7 @@ impl CleanupLog {
     }
 
     /// Returns the stale files that Kafka would delete at startup, by kind.
-    pub(in crate::engine) fn stale_files(&self) -> Vec<(UsageKind, Vec<ListedEntry>)> {
+    pub(in crate::engine) fn stale_files(&self) -> BTreeMap<UsageKind, Vec<ListedEntry>> {
         let files = self.files();
         let is_swap = |file: &ListedEntry| matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. });
         let has_swap = self.has_unfinished && files.iter().any(is_swap);
@@ -99,17 +100,17 @@ impl CleanupLog {
             };
             by_kind.entry(kind).or_default().push(file);
         }
-        by_kind.into_iter().collect()
+        by_kind
     }
 
     pub(super) fn plan(
         &self,
         storage: &dyn Storage,
         spec: &CleanupSpec,
-        path: &Path,
         facts: &DirFacts,
-        choice: &ChosenDeletions<'_>,
+        chosen: &ChosenInDir<'_>,
     ) -> PartitionPlan {
+        let path = facts.path.as_path();
         let topic_partition = match &self.parsed {
             DirName::Normal(partition) | DirName::Future(partition) => Some(partition.clone()),
             _ => None,
@@ -122,13 +123,15 @@ impl CleanupLog {
             plan.high_watermark = facts.high_watermarks.get(partition);
         }
         let files = self.files();
-        self.delete_leftovers(&mut plan, spec, &files, choice.leftovers(path, &self.name));
-        if let Some((log, count, cost)) = choice.segments(path, &self.name) {
+        for stale in chosen.stale.get(self.name.as_str()).into_iter().flatten() {
+            delete_stale_files(&mut plan, spec, &files, stale);
+        }
+        if let Some(&(log, selected)) = chosen.segments.get(self.name.as_str()) {
             let active = plan.segments.last().map(|segment| segment.base_offset);
-            let active = log.segments.iter().take(count).find(|segment| Some(segment.base_offset) == active);
+            let active = log.segments.iter().take(selected.count).find(|segment| Some(segment.base_offset) == active);
             let checkpointed = plan.high_watermark.max(plan.recovery_point).max(Some(log.log_start_offset));
             let roll = active.map(|segment| Roll::read(storage, &path.join(&self.name), segment, checkpointed));
-            delete_segments(&mut plan, spec, &files, choice.groups, (log, count, cost), roll);
+            delete_segments(&mut plan, spec, &files, chosen.groups, log, selected, roll);
         }
         let is_meant = |log: &FreeableLog| log.dir_name == self.name && log.log_dir == path;
         if self.has_unfinished && spec.on.iter().any(|dir| dir == path) && spec.logs.iter().any(is_meant) {
@@ -159,73 +162,45 @@ impl CleanupLog {
             .map(|((_, len), _)| *len)
             .collect()
     }
-
-    fn delete_leftovers(
-        &self,
-        plan: &mut PartitionPlan,
-        spec: &CleanupSpec,
-        files: &[ListedEntry],
-        chosen: &[&StaleFiles],
-    ) {
-        for leftover in chosen {
-            let cost = match leftover.kind {
-                UsageKind::StrayDirs => DeletionCost::Stray,
-                kind => DeletionCost::Leftover(kind),
-            };
-            let keep = cost == DeletionCost::Stray && spec.quarantine.is_some();
-            for name in &leftover.files {
-                let place = files.partition_point(|file| file.name < *name);
-                let Some(file) = files.get(place).filter(|file| file.name == *name) else {
-                    continue;
-                };
-                let quarantine = if keep && PartitionFile::parse(name).is_log() {
-                    Quarantine::Keep
-                } else {
-                    Quarantine::Regenerable
-                };
-                plan.steps.push(remove_step(file, quarantine, false, cost.label()));
-            }
-            if leftover.removes_dir {
-                plan.steps.push(Step {
-                    file: self.name.clone(),
-                    action: StepAction::RemoveDir,
-                    quarantine: Quarantine::Regenerable,
-                    after_sync: true,
-                    reason: cost.label(),
-                });
-            }
-            plan.findings.push(
-                Finding::new(FindingCode::Leftover, Severity::Routine, leftover_text(leftover)).loses(0, Some(0)),
-            );
-            let lost = if cost == DeletionCost::Stray { leftover.log_bytes } else { 0 };
-            add_deletion(
-                plan,
-                DeletionTotals {
-                    cost,
-                    freed: leftover.allocated,
-                    lost_bytes: lost,
-                    lost_offsets: (lost == 0).then_some(0),
-                    deleted_segments: 0,
-                    log_start_before: None,
-                    removes_dir: leftover.removes_dir,
-                    groups: Some(Vec::new()),
-                },
-            );
-        }
-    }
 }
 
-/// Adds the steps that delete the `count` oldest segments, and the findings about their effects. All files of one
+fn delete_stale_files(plan: &mut PartitionPlan, spec: &CleanupSpec, files: &[ListedEntry], stale: &StaleFiles) {
+    let cost = stale.cost();
+    let is_stray = cost == DeletionCost::Stray;
+    for name in &stale.files {
+        let place = files.partition_point(|file| file.name < *name);
+        let Some(file) = files.get(place).filter(|file| file.name == *name) else { continue };
+        let has_records = is_stray && PartitionFile::parse(name).is_log();
+        let quarantine = if has_records { spec.backup_rule(Quarantine::Keep) } else { Quarantine::Regenerable };
+        plan.steps.push(remove_step(file, quarantine, cost));
+    }
+    if stale.removes_dir {
+        plan.steps.push(synced_step(&plan.dir_name, StepAction::RemoveDir, &cost.label()));
+    }
+    plan.findings.push(Finding::new(FindingCode::Leftover, Severity::Routine, leftover_text(stale)).loses(0, Some(0)));
+    let lost_bytes = if is_stray { stale.log_bytes } else { 0 };
+    let totals = DeletionTotals {
+        lost_bytes,
+        lost_offsets: (lost_bytes == 0).then_some(0),
+        removes_dir: stale.removes_dir,
+        ..DeletionTotals::lossless(cost, stale.allocated)
+    };
+    add_deletion(plan, totals);
+}
+
+/// Adds the steps that delete the `selected` segments, and the findings about their effects. All files of one
 /// segment are deleted before the next, so an interruption leaves no gap.
 fn delete_segments(
     plan: &mut PartitionPlan,
     spec: &CleanupSpec,
     listing: &[ListedEntry],
     groups: &GroupCommits,
-    (log, count, cost): Oldest<'_>,
+    log: &FreeableLog,
+    selected: SelectedSegments,
     roll: Option<Roll>,
 ) {
-    let gone = log.segments.get(..count).unwrap_or_default();
+    let cost = selected.cost;
+    let gone = log.segments.get(..selected.count).unwrap_or_default();
     let (Some(first), Some(last)) = (gone.first(), gone.last()) else {
         return;
     };
@@ -235,6 +210,7 @@ fn delete_segments(
     let loses = gone.iter().filter(|segment| !segment.past_retention);
     let lost_bytes: u64 = loses.clone().map(|segment| segment.bytes).sum();
     let lost_offsets: i64 = loses.map(|segment| segment.next_offset.min(start).0 - segment.base_offset.0).sum();
+    let lost_offsets = u64::try_from(lost_offsets).ok();
     let mut by_base = files_by_segment(listing);
     for segment in gone {
         let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
@@ -244,10 +220,8 @@ fn delete_segments(
         files.order_by_key(|file| !PartitionFile::parse(&file.name).is_log());
         for file in files {
             let is_log = PartitionFile::parse(&file.name).is_log();
-            // Without a quarantine, deleted files are not even read for hashing.
-            let quarantine =
-                if is_log && spec.quarantine.is_some() { Quarantine::Keep } else { Quarantine::Regenerable };
-            plan.steps.push(remove_step(file, quarantine, is_log, cost.label()));
+            let quarantine = if is_log { spec.backup_rule(Quarantine::Keep) } else { Quarantine::Regenerable };
+            plan.steps.push(Step { after_sync: is_log, ..remove_step(file, quarantine, cost) });
         }
     }
     plan.steps.extend(roll.iter().flat_map(|roll| roll.index_steps(listing)));
@@ -255,34 +229,29 @@ fn delete_segments(
         summary.next_offset = Some(gone.next_offset);
         summary.largest_timestamp = Some(gone.largest_timestamp);
     }
+    let freed = gone.iter().map(|segment| segment.freed).sum();
+    let totals = DeletionTotals { deleted_segments: gone.len() as u64, ..DeletionTotals::lossless(cost, freed) };
     if cost == DeletionCost::Uploaded {
-        let deletion = uploaded_deletion(plan, gone);
-        return add_deletion(plan, deletion);
+        plan.findings.push(uploaded_finding(first.base_offset, last.next_offset));
+        return add_deletion(plan, totals);
     }
     plan.log_start_offset = Some(start);
     plan.log_end_offset = roll.map(|roll| roll.end).or(log.log_end_offset);
     let emptied = if roll.is_some() { ", which leaves the partition empty" } else { "" };
     let youngest = gone.iter().map(|of| of.largest_timestamp).max();
-    plan.findings.push(
-        Finding::new(
-            FindingCode::LogStartMoves,
-            if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning },
-            format!(
-                "Offsets {} to {} will be deleted (newest record: {}). The new log start \
-                 offset is {start}{emptied}. Kafka needs no scan for this at startup.",
-                first.base_offset,
-                start.0 - 1,
-                youngest.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text)
-            ),
-        )
-        .offset(first.base_offset)
-        .loses(lost_bytes, u64::try_from(lost_offsets).ok()),
+    let severity = if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning };
+    let text = format!(
+        "Offsets {} to {} will be deleted (newest record: {}). The new log start offset is {start}{emptied}. Kafka \
+         needs no scan for this at startup.",
+        first.base_offset,
+        start.0 - 1,
+        youngest.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text)
     );
-    let of_mirrors = log.mirrors.iter();
+    let finding = Finding::new(FindingCode::LogStartMoves, severity, text);
+    plan.findings.push(finding.offset(first.base_offset).loses(lost_bytes, lost_offsets));
     let begin = first.base_offset.max(log.log_start_offset);
-    plan.findings.extend(of_mirrors.filter_map(|mirror| mirror_finding(mirror, begin, start)));
-    let unknown = log.unknown_mirrors.iter();
-    plan.findings.extend(unknown.map(|why| unknown_mirror_finding(why)));
+    plan.findings.extend(log.mirrors.iter().filter_map(|mirror| mirror_finding(mirror, begin, start)));
+    plan.findings.extend(log.unknown_mirrors.iter().map(|why| unknown_mirror_finding(why)));
     if let Some(evidence) = evidence {
         plan.findings.push(head_finding(&evidence, spec.now, cost));
     }
@@ -290,19 +259,8 @@ fn delete_segments(
     if let Some(below) = groups.as_deref().filter(|below| !below.is_empty()) {
         plan.findings.push(groups_finding(below, start));
     }
-    add_deletion(
-        plan,
-        DeletionTotals {
-            cost,
-            freed: gone.iter().map(|segment| segment.freed).sum(),
-            lost_bytes,
-            lost_offsets: u64::try_from(lost_offsets).ok(),
-            deleted_segments: gone.len() as u64,
-            log_start_before: Some(log.log_start_offset),
-            removes_dir: false,
-            groups,
-        },
-    );
+    let log_start_before = Some(log.log_start_offset);
+    add_deletion(plan, DeletionTotals { lost_bytes, lost_offsets, log_start_before, groups, ..totals });
 }
 
 /// Adds a step that removes the deleted segments' epochs from the leader epoch checkpoint, as Kafka does. A checkpoint
@@ -328,13 +286,8 @@ pub(in crate::engine) fn trim_leader_epochs(storage: &dyn Storage, log_dir: &Pat
     if new == bytes {
         return;
     }
-    plan.steps.push(Step {
-        file: LEADER_EPOCH_CHECKPOINT.to_owned(),
-        action: StepAction::Write { content: StepContent::new(new), replaces: Some(replaces) },
-        quarantine: Quarantine::Regenerable,
-        after_sync: true,
-        reason: "below the new log start offset".to_owned(),
-    });
+    let write = StepAction::Write { content: StepContent::new(new), replaces: Some(replaces) };
+    plan.steps.push(synced_step(LEADER_EPOCH_CHECKPOINT, write, "below the new log start offset"));
 }
 
 /// Merges a deletion into the partition's verdict.
@@ -367,8 +320,8 @@ fn leftover_text(leftover: &StaleFiles) -> String {
     format!("{}: {by_itself}", leftover.kind.label())
 }
 
-fn remove_step(file: &ListedEntry, quarantine: Quarantine, after_sync: bool, reason: String) -> Step {
-    Step { file: file.name.clone(), action: StepAction::Remove { len: file.stat.len }, quarantine, after_sync, reason }
+fn remove_step(file: &ListedEntry, quarantine: Quarantine, cost: DeletionCost) -> Step {
+    Step::new(&file.name, StepAction::Remove { len: file.stat.len }, quarantine, &cost.label())
 }
 
 /// Returns a directory's segments, from names and sizes only.
@@ -461,32 +414,17 @@ fn create_step(file: String) -> Step {
 }
 
 fn roll_step(file: String, action: StepAction) -> Step {
-    let reason = "an empty segment keeps the log end offset".to_owned();
-    Step { file, action, quarantine: Quarantine::Regenerable, after_sync: true, reason }
+    synced_step(file, action, "an empty segment keeps the log end offset")
 }
 
-/// Adds the finding about the deleted `segments` to `plan`, and returns their totals.
-fn uploaded_deletion(plan: &mut PartitionPlan, segments: &[FreeableSegment]) -> DeletionTotals {
-    if let Some((first, last)) = segments.first().zip(segments.last()) {
-        let text = format!(
-            "The local copy of offsets {} to {} will be deleted. Kafka has uploaded them, and consumers will read them \
-             from tiered storage. The log start offset stays.",
-            first.base_offset,
-            last.next_offset.plus(-1)
-        );
-        let finding = Finding::new(FindingCode::TieredStorage, Severity::Routine, text);
-        plan.findings.push(finding.offset(first.base_offset));
-    }
-    DeletionTotals {
-        cost: DeletionCost::Uploaded,
-        freed: segments.iter().map(|segment| segment.freed).sum(),
-        lost_bytes: 0,
-        lost_offsets: Some(0),
-        deleted_segments: segments.len() as u64,
-        log_start_before: None,
-        removes_dir: false,
-        groups: Some(Vec::new()),
-    }
+/// Returns the finding for deleting the local copy of the offsets from `begin` to `end`.
+fn uploaded_finding(begin: Offset, end: Offset) -> Finding {
+    let text = format!(
+        "The local copy of offsets {begin} to {} will be deleted. Kafka has uploaded them, and consumers will read them \
+         from tiered storage. The log start offset stays.",
+        end.plus(-1)
+    );
+    Finding::new(FindingCode::TieredStorage, Severity::Routine, text).offset(begin)
 }
 
 /// Returns a finding if a mirror may lack some of the offsets from `begin` to `end`.
@@ -517,20 +455,15 @@ fn unknown_mirror_finding(why: &str) -> Finding {
 
 /// Returns the finding for groups that have not consumed all records to be deleted.
 fn groups_finding(below: &[GroupBelow], start: Offset) -> Finding {
-    let count = match below.len() {
-        1 => "1 group has".to_owned(),
-        count => format!("{count} groups have"),
-    };
-    Finding::new(
-        FindingCode::GroupsBelowStart,
-        Severity::Warning,
-        format!(
-            "{count} a committed offset below {start}: {}. The unread records will be deleted, \
-             and each group resumes according to its auto.offset.reset.",
-            groups_text(below)
-        ),
-    )
-    .next("Let the groups catch up first, or reset them to the new log start offset.")
+    let text = format!(
+        "{} {} a committed offset below {start}: {}. The unread records will be deleted, and each group resumes \
+         according to its auto.offset.reset.",
+        counted(below.len(), "group"),
+        if below.len() == 1 { "has" } else { "have" },
+        groups_text(below)
+    );
+    Finding::new(FindingCode::GroupsBelowStart, Severity::Warning, text)
+        .next("Let the groups catch up first, or reset them to the new log start offset.")
 }
 
 /// Returns the finding about the other replicas of a partition whose oldest segments are deleted.
@@ -541,16 +474,12 @@ fn head_finding(evidence: &ReplicaEvidence, now: Timestamp, cost: DeletionCost) 
         let text = format!("No other replica is in sync {source}. The deleted records exist nowhere else.");
         return Finding::new(FindingCode::LastInSyncCopy, severity, text);
     };
-    Finding::new(
-        FindingCode::OtherReplicas,
-        Severity::Warning,
-        format!(
-            "In sync {source}: {others}. Once this broker becomes leader, even by automatic \
-             preferred leader election, the other replicas adopt its log start offset and delete \
-             the same records."
-        ),
-    )
-    .next("To keep their copies, first make another broker the preferred leader.")
+    let text = format!(
+        "In sync {source}: {others}. Once this broker becomes leader, even by automatic preferred leader election, the \
+         other replicas adopt its log start offset and delete the same records."
+    );
+    Finding::new(FindingCode::OtherReplicas, Severity::Warning, text)
+        .next("To keep their copies, first make another broker the preferred leader.")
 }
 
 /// Returns the finding for a partition that is skipped because of an interrupted compaction or split.
@@ -570,7 +499,7 @@ mod tests {
 
     #[test]
     fn deleting_old_segments_affects_other_replicas_or_the_last_copy() {
-        let told = |isr: &[i32]| {
+        let finding_for = |isr: &[i32]| {
             let evidence = ReplicaEvidence {
                 broker: Some(1),
                 isr: isr.to_vec(),
@@ -581,12 +510,12 @@ mod tests {
             };
             head_finding(&evidence, Timestamp(90_000), DeletionCost::Records)
         };
-        let spreads = told(&[1, 2]);
+        let spreads = finding_for(&[1, 2]);
         assert_eq!(spreads.code, FindingCode::OtherReplicas);
         for words in ["1 min 30 s ago", "Once this broker becomes leader", "delete the same"] {
             assert!(spreads.text.contains(words), "{}", spreads.text);
         }
-        let alone = told(&[1]);
+        let alone = finding_for(&[1]);
         assert_eq!((alone.code, alone.severity), (FindingCode::LastInSyncCopy, Severity::Loss));
     }
 }

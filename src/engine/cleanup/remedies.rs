@@ -29,7 +29,8 @@ use crate::terms::Order;
 pub(in crate::engine) fn add_remedies(
     storage: &dyn Storage,
     spec: &CleanupSpec,
-    (plan, logs): (&mut LogDirPlan, &[CleanupLog]),
+    plan: &mut LogDirPlan,
+    logs: &[CleanupLog],
     selection: &Selection,
 ) -> Result<(), EngineError> {
     let is_first = spec.on.first() == Some(&plan.path);
@@ -57,15 +58,13 @@ pub(in crate::engine) fn add_remedies(
                 for name in names {
                     let stat = storage.stat(&dir.join(name))?;
                     let action = StepAction::Remove { len: stat.len };
+                    let reason = "not Kafka's, and selected by the operator";
                     planned.stamps.push(stamp(name, &stat));
-                    planned.steps.push(Step {
-                        quarantine: backup_rule(spec, Quarantine::Keep),
-                        ..step(name, action, "not Kafka's, and selected by the operator")
-                    });
+                    planned.steps.push(Step::new(name, action, spec.backup_rule(Quarantine::Keep), reason));
                 }
             }
             RemedyAction::Backup { plan: hash, dir, .. } if is_first => {
-                let purge = step(hash, StepAction::RemoveDir, "the backup of an applied plan");
+                let purge = Step::new(hash, StepAction::RemoveDir, Quarantine::Regenerable, "the backup of an applied plan");
                 outside(plan, dir, UsageKind::Own, remedy.freed).steps.push(purge);
             }
             _ => {}
@@ -75,49 +74,12 @@ pub(in crate::engine) fn add_remedies(
     Ok(())
 }
 
-/// Returns `wanted` if the cleanup keeps a backup. Otherwise returns `Regenerable`, so that deleted files are not even
-/// read for hashing.
-fn backup_rule(spec: &CleanupSpec, wanted: Quarantine) -> Quarantine {
-    match spec.quarantine {
-        Some(_) => wanted,
-        None => Quarantine::Regenerable,
-    }
-}
-
-fn step(file: &str, action: StepAction, reason: &str) -> Step {
-    Step {
-        file: file.to_owned(),
-        action,
-        quarantine: Quarantine::Regenerable,
-        after_sync: false,
-        reason: reason.to_owned(),
-    }
-}
-
-/// Returns a deletion that loses no record.
-fn deletion(cost: DeletionCost, freed: u64) -> DeletionTotals {
-    DeletionTotals {
-        cost,
-        freed,
-        lost_bytes: 0,
-        lost_offsets: Some(0),
-        deleted_segments: 0,
-        log_start_before: None,
-        removes_dir: false,
-        groups: Some(Vec::new()),
-    }
-}
-
 /// Returns the plan of a directory outside the partitions, with `freed` added to what it frees.
 fn outside<'a>(plan: &'a mut LogDirPlan, dir: &Path, kind: UsageKind, freed: u64) -> &'a mut PartitionPlan {
     let name = outside_name(dir);
-    let known = plan.partitions.iter().position(|log| log.dir_name == name);
-    let mut planned = if let Some(at) = known {
-        plan.partitions.remove(at)
-    } else {
-        let verdict = Verdict::Delete(deletion(DeletionCost::Leftover(kind), 0));
-        PartitionPlan::of(name, None, verdict)
-    };
+    let known = plan.partitions.extract_if(.., |log| log.dir_name == name).next();
+    let nothing = Verdict::Delete(DeletionTotals::lossless(DeletionCost::Leftover(kind), 0));
+    let mut planned = known.unwrap_or_else(|| PartitionPlan::of(name, None, nothing));
     if let Verdict::Delete(deletion) = &mut planned.verdict {
         deletion.freed += freed;
     }
@@ -159,7 +121,7 @@ fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, 
         return;
     };
     let reworded = |step: Step| Step {
-        quarantine: backup_rule(spec, step.quarantine),
+        quarantine: spec.backup_rule(step.quarantine),
         reason: "Kafka fetches the replica again".to_owned(),
         ..step
     };
@@ -168,7 +130,7 @@ fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, 
     plan.verdict = Verdict::Delete(DeletionTotals {
         lost_bytes: log.segments.iter().map(|(_, len)| len).sum(),
         lost_offsets: None,
-        ..deletion(DeletionCost::Stray, freed)
+        ..DeletionTotals::lossless(DeletionCost::Stray, freed)
     });
     let text = format!(
         "The whole replica is deleted. Kafka fetches it again from broker {leader}, which leads the partition and has \
@@ -184,8 +146,7 @@ pub(crate) fn add_moves(cleanup: &mut RecoveryPlan, moves: RecoveryPlan) {
         let Some(dir) = cleanup.log_dirs.iter_mut().find(|dir| dir.path == moved.path) else {
             continue;
         };
-        let logs = moved.partitions.into_iter();
-        let logs = logs.filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
+        let logs = moved.partitions.into_iter().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
         let mut departure = moved.departure;
         for log in logs {
             // Both plans rewrite the log start offsets, so one file gets both changes.
@@ -193,7 +154,7 @@ pub(crate) fn add_moves(cleanup: &mut RecoveryPlan, moves: RecoveryPlan) {
                 starts.retain(|start| log.topic_partition.as_ref() != Some(&start.topic_partition));
                 departure.log_starts = None;
             }
-            let found = (dir.partitions).binary_search_by(|other| other.dir_name.cmp(&log.dir_name));
+            let found = dir.partitions.binary_search_by(|other| other.dir_name.cmp(&log.dir_name));
             if let Some(planned) = found.ok().and_then(|at| dir.partitions.get_mut(at)) {
                 *planned = log;
             }
@@ -207,9 +168,11 @@ impl CleanupFiles {
     /// Reads the keys of a partition. The error is a clause that says why it cannot be compacted.
     pub(crate) fn compaction(
         &self,
-        (storage, pace): (&dyn Storage, &ReadRateLimiter),
+        storage: &dyn Storage,
+        pace: &ReadRateLimiter,
         partition: &PartitionOnDisk<'_>,
-        (bounds, goal): (ReadBounds, ReadGoal),
+        bounds: ReadBounds,
+        goal: ReadGoal,
         limits: SegmentLimits,
     ) -> Result<Compaction, String> {
         let dir = partition.log_dir.join(&partition.log.name);
@@ -251,5 +214,5 @@ fn add_compaction(plan: &mut PartitionPlan, log: &CleanupLog, compaction: &Compa
     {
         last.next_offset = Some(compaction.end);
     }
-    add_deletion(plan, deletion(DeletionCost::PastRetention, compaction.freed()));
+    add_deletion(plan, DeletionTotals::lossless(DeletionCost::PastRetention, compaction.freed()));
 }

@@ -91,15 +91,10 @@ pub(super) type Visited = Result<ControlFlow<()>, CompactionError>;
 impl CompactionReader<'_> {
     /// Returns the segments, oldest first.
     pub(in crate::engine) fn log_files(&self) -> Result<Vec<LogFile>, CompactionError> {
-        let log_file = |file: &ListedEntry| match PartitionFile::parse(&file.name) {
-            PartitionFile::Segment { offset, kind: FileKind::Log } => Some(LogFile {
-                path: self.dir.join(segment_file_name(offset, FileKind::Log)),
-                base_offset: offset,
-                next_base: None,
-                len: file.stat.len,
-                allocated: file.stat.allocated,
-            }),
-            _ => None,
+        let log_file = |file: &ListedEntry| {
+            let base_offset = PartitionFile::parse(&file.name).offset_if(FileKind::Log)?;
+            let path = self.dir.join(segment_file_name(base_offset, FileKind::Log));
+            Some(LogFile { path, base_offset, next_base: None, len: file.stat.len, allocated: file.stat.allocated })
         };
         let mut files: Vec<LogFile> = self.storage.list(self.dir)?.iter().filter_map(log_file).collect();
         files.order_by_key(|file| file.base_offset);

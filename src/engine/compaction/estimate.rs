@@ -14,7 +14,7 @@ use crate::engine::read::file_metadata::stamps_of;
 use crate::format::record::RecordError;
 use crate::format::record_batch::Batch;
 use crate::log::SegmentLimits;
-use crate::log::compaction::for_each_record;
+use crate::log::compaction::{NewestKeys, for_each_record};
 use crate::plan::FileStamp;
 use crate::plan::cleanup::{Compaction, SegmentRewrite};
 use crate::terms::{Offset, Timestamp};
@@ -142,7 +142,7 @@ pub(crate) struct KeyUsage {
 
 /// Reads the partition at least twice: once for the keys, and once for the sizes.
 pub(crate) fn read_key_usage(reader: &CompactionReader<'_>) -> Result<KeyUsage, CompactionError> {
-    let survey = CompactionSurvey::read(reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING)?;
+    let survey = CompactionSurvey::read(reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, NewestKeys::default())?;
     let mut usage = KeyUsage::default();
     for segment in &survey.segments {
         let mut next_record = segment.records.start;

@@ -108,16 +108,9 @@ pub(super) struct SurveyPosition {
 }
 
 impl CompactionSurvey {
-    /// Finds all overwritten and aborted records. A compaction uses [`Self::for_compaction`].
+    /// Finds all overwritten and aborted records, with the empty table `keys`. A compaction uses
+    /// [`Self::for_compaction`].
     pub(super) fn read(
-        reader: &CompactionReader<'_>,
-        bounds: ReadBounds,
-        goal: ReadGoal,
-    ) -> Result<Self, CompactionError> {
-        Self::read_with(reader, bounds, goal, NewestKeys::default())
-    }
-
-    fn read_with(
         reader: &CompactionReader<'_>,
         bounds: ReadBounds,
         goal: ReadGoal,
@@ -337,16 +330,14 @@ impl Surveyor<'_> {
 
     /// Repeats the pass from the first record whose key did not fit, until all have.
     fn decide_skipped_keys(&mut self) -> Result<(), CompactionError> {
-        loop {
-            let Some(first) = self.decisions.keys.table().end_pass() else {
-                return Ok(());
-            };
+        while let Some(first) = self.decisions.keys.end_pass() {
             let segment = self.segments.partition_point(|segment| segment.records.end <= first);
             let record = self.segments.get(segment).map_or(first, |segment| segment.records.start);
             self.decisions.first = first;
             self.undecided = SurveyPosition { segment, position: 0, record };
             self.decide_until_horizon()?;
         }
+        Ok(())
     }
 }
 
@@ -395,11 +386,6 @@ impl KeyTable {
         self.keys.flush(&mut self.removed);
         self.waiting.keys.clear();
     }
-
-    /// Returns the record at which another pass must begin, if some keys did not fit.
-    fn end_pass(&mut self) -> Option<u32> {
-        self.keys.end_pass(&mut self.removed)
-    }
 }
 
 /// Takes the records of a pass in their order.
@@ -436,6 +422,12 @@ impl KeyQueue {
         std::mem::swap(&mut table.waiting, &mut self.next);
         table.look_up_waiting();
         table
+    }
+
+    /// Returns the record at which another pass must begin, if some keys did not fit.
+    fn end_pass(&mut self) -> Option<u32> {
+        let table = &mut *self.table();
+        table.keys.end_pass(&mut table.removed)
     }
 
     fn hand_over(&mut self) {
@@ -484,7 +476,7 @@ mod tests {
             let reader = CompactionReader { storage: &RealStorage, dir: dir.path(), options, is_wanted: &|| true };
             let keys = NewestKeys::with_max_keys(max_keys);
             let survey =
-                CompactionSurvey::read_with(&reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, keys).unwrap();
+                CompactionSurvey::read(&reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, keys).unwrap();
             assert_eq!((survey.removed.count(0..130), survey.removed.len()), (130, 130), "{max_keys}");
             assert!(passes.contains(&counter.into_inner().div_ceil(size)), "{max_keys}");
         }

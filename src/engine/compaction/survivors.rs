@@ -9,7 +9,7 @@ use super::survey::{CompactionSurvey, ReadBounds, ReadGoal, SurveyPosition, Surv
 use crate::disk::{DiskError, ReadOptions, Storage};
 use crate::format::file_name::DirName;
 use crate::format::record_batch::BatchHeader;
-use crate::log::compaction::{for_each_record, without_all_records, without_records};
+use crate::log::compaction::{NewestKeys, for_each_record, without_all_records, without_records};
 use crate::log::{IndexBuilder, SegmentLimits};
 use crate::mirror::GROUPS_TOPIC;
 use crate::terms::{Offset, Timestamp};
@@ -95,7 +95,7 @@ impl CompactionSurvey {
         bounds: ReadBounds,
         goal: ReadGoal,
     ) -> Result<Self, CompactionError> {
-        let mut survey = Self::read(reader, bounds, goal)?;
+        let mut survey = Self::read(reader, bounds, goal, NewestKeys::default())?;
         let name = DirName::parse(&reader.dir.file_name().unwrap_or_default().to_string_lossy());
         // The group coordinator replays records of different keys that depend on each other. A single old record among
         // the newest ones could keep it from loading, so no record of its topic stays for searches by time.
@@ -155,10 +155,7 @@ impl CompactionSurvey {
             }
             Ok(if matches!(best, Some((_, true, _))) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
-        Ok(match best {
-            Some((_, false, number)) => Some(number),
-            _ => None,
-        })
+        Ok(best.filter(|(_, stays, _)| !stays).map(|(_, _, number)| number))
     }
 
     /// Checks whether nothing at all is left of `segment`.

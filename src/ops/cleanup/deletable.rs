@@ -28,7 +28,7 @@ use crate::plan::cleanup::{
 };
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog, RetentionLimits, WhatIf, plan_retention};
 use crate::present::text::{bytes, duration, plural, topic_list};
-use crate::terms::{CommandLine, Timestamp, TopicPartition};
+use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition};
 
 /// The clock is trusted if it is at most this far from the broker's last write.
 const CLOCK_TRUSTED_MS: u64 = 3_600_000;
@@ -129,8 +129,7 @@ impl SegmentQuery<'_> {
                 && let closed = freeable(facts, limits, &plan_retention(facts, limits, context.now))
                 && let Some(log) = with_active_segment(retained, closed.as_ref(), false).or(closed)
             {
-                *found.entry(topic.clone()).or_default() +=
-                    log.segments.iter().map(|segment| segment.freed).sum::<u64>();
+                *found.entry(topic.clone()).or_default() += log.freed_by(usize::MAX);
             }
         }
         found.retain(|topic, _| !protected.contains(topic));
@@ -162,7 +161,7 @@ fn deletable_logs(
     let SegmentQuery { request, on, may_read, .. } = *query;
     let listed = listed_with_active_segments(query, &read.host.logs);
     let by_retention = request.goal.is_by_retention();
-    let mut selection = Selection::new(Clock::new(context.now, read.newest_write));
+    let mut selection = Selection::new(context.now, read.newest_write);
     let (names, what_if) = match &request.goal {
         CleanupGoal::PastRetention(names) => (names.as_slice(), None),
         CleanupGoal::Shorten { names, limits } => (names.as_slice(), Some(*limits)),
@@ -258,31 +257,13 @@ fn named_logs<'a>(host: &Host, logs: &'a [RetainedLog], names: &[String]) -> Res
     Ok(logs.iter().filter(is_named).collect())
 }
 
-/// The current time, and the latest time that has certainly been reached.
-#[derive(Debug, Clone, Copy)]
-struct Clock {
-    now: Timestamp,
-    certain: Timestamp,
-    last_write: Option<Timestamp>,
-}
-
-impl Clock {
-    /// After a long gap krescue cannot distinguish an outage from a wrong clock. The time of the last write has passed in
-    /// either case.
-    fn new(now: Timestamp, last_write: Option<Timestamp>) -> Self {
-        let certain = match last_write {
-            Some(at) if now.0.abs_diff(at.0) <= CLOCK_TRUSTED_MS => now,
-            Some(at) => at.min(now),
-            None => Timestamp(0),
-        };
-        Self { now, certain, last_write }
-    }
-}
-
 /// Selects segments log by log, and remembers why others were left out or count as data loss.
 #[derive(Debug)]
 struct Selection<'a> {
-    clock: Clock,
+    now: Timestamp,
+    /// The latest time that has certainly been reached.
+    certain: Timestamp,
+    last_write: Option<Timestamp>,
     /// Topics with segments that were left out because their settings are unknown.
     left_out: BTreeSet<&'a str>,
     /// Topics whose segments count as data loss because their settings are unknown.
@@ -296,9 +277,18 @@ struct Selection<'a> {
 }
 
 impl<'a> Selection<'a> {
-    fn new(clock: Clock) -> Self {
+    fn new(now: Timestamp, last_write: Option<Timestamp>) -> Self {
+        // After a long gap krescue cannot distinguish an outage from a wrong clock. The time of the last write has
+        // passed in either case.
+        let certain = match last_write {
+            Some(at) if now.0.abs_diff(at.0) <= CLOCK_TRUSTED_MS => now,
+            Some(at) => at.min(now),
+            None => Timestamp(0),
+        };
         Self {
-            clock,
+            now,
+            certain,
+            last_write,
             left_out: BTreeSet::new(),
             as_loss: BTreeSet::new(),
             tiered: BTreeSet::new(),
@@ -313,7 +303,7 @@ impl<'a> Selection<'a> {
             return None;
         }
         let limits = log.limits.what_if(what_if.unwrap_or_default());
-        let judged = plan_retention(&log.facts, &limits, self.clock.now);
+        let judged = plan_retention(&log.facts, &limits, self.now);
         let is_policy_unknown = limits.evidence.policy == PolicyEvidence::Unknown;
         let found = if is_policy_unknown { None } else { past_retention(&log.facts, &judged, what_if.is_none()) };
         let count = found.as_ref().map_or(0, |found| found.segments.len());
@@ -332,7 +322,7 @@ impl<'a> Selection<'a> {
         if self.is_tiered(log) {
             return None;
         }
-        let judged = plan_retention(&log.facts, &log.limits, self.clock.now);
+        let judged = plan_retention(&log.facts, &log.limits, self.now);
         let mut found = freeable(&log.facts, &log.limits, &judged)?;
         if log.limits.evidence.policy == PolicyEvidence::Unknown {
             self.left_out.insert(topic(log));
@@ -342,7 +332,7 @@ impl<'a> Selection<'a> {
             self.as_loss.insert(topic(log));
         }
         let expired = self.assumed_expired(log, &log.limits);
-        if expired > judged.deleted() || self.clock.certain < self.clock.now {
+        if expired > judged.deleted() || self.certain < self.now {
             found.presumed_past = expired.min(found.segments.len());
         }
         self.distrust_clock(log, &mut found);
@@ -356,7 +346,7 @@ impl<'a> Selection<'a> {
         closed: Option<&FreeableLog>,
         is_listed: bool,
     ) -> Option<FreeableLog> {
-        let is_expired = plan_retention(&log.facts, &log.limits, self.clock.certain).rolls_at.is_some();
+        let is_expired = plan_retention(&log.facts, &log.limits, self.certain).rolls_at.is_some();
         let policy = log.limits.evidence.policy;
         if policy == PolicyEvidence::Unknown || !(is_expired || is_listed) {
             return None;
@@ -378,14 +368,14 @@ impl<'a> Selection<'a> {
 
     /// Counts the closed segments that Kafka would delete if the assumed limits were right.
     fn assumed_expired(&self, log: &RetainedLog, limits: &RetentionLimits) -> usize {
-        let judged = plan_retention(&log.facts, &limits.as_assumed(), self.clock.now);
+        let judged = plan_retention(&log.facts, &limits.as_assumed(), self.now);
         let closed = log.facts.segments.len().saturating_sub(1);
         judged.deleted().min(closed)
     }
 
     /// Turns the segments that had not expired at the certain time into data loss.
     fn distrust_clock(&mut self, log: &'a RetainedLog, found: &mut FreeableLog) {
-        let harmless = plan_retention(&log.facts, &log.limits, self.clock.certain).deleted();
+        let harmless = plan_retention(&log.facts, &log.limits, self.certain).deleted();
         let later = found.segments.iter_mut().skip(harmless);
         for segment in later.filter(|segment| segment.past_retention) {
             segment.past_retention = false;
@@ -428,9 +418,9 @@ impl<'a> Selection<'a> {
         if self.expired_since_last_write == 0 {
             return None;
         }
-        let cause = match self.clock.last_write {
+        let cause = match self.last_write {
             Some(at) => {
-                let gap = duration(self.clock.now.0.abs_diff(at.0) / 1000);
+                let gap = duration(self.now.0.abs_diff(at.0) / 1000);
                 format!("The broker last wrote {gap} ago, or this host's clock is wrong.")
             }
             None => "The time of the broker's last write is unknown.".to_owned(),
@@ -465,8 +455,7 @@ fn with_mirrors(
         return (logs, Vec::new());
     }
     if !may_read {
-        let first = first_mirror_dir(host);
-        let why = first.map(|first| {
+        let why = first_mirror_dir(host).map(|first| {
             format!(
                 "the topic {first} is on this broker, but batches are not read while the broker is running \
                  ({} queries the cluster)",
@@ -487,8 +476,7 @@ fn with_mirrors(
         Ok(facts) => {
             let (logs, mut warnings) =
                 assign_mirrors(logs, &copied_to(&facts), &hidden_mirrors(&facts), &remote_syncs_warnings(&facts));
-            let findings = facts.findings.iter();
-            let findings = findings.filter(|finding| finding.place.contains("mm2-offset-syncs"));
+            let findings = facts.findings.iter().filter(|finding| finding.place.contains("mm2-offset-syncs"));
             warnings.extend(findings.map(|finding| format!("{}: {}", finding.place, finding.text)));
             (logs, warnings)
         }
@@ -520,56 +508,36 @@ fn assign_mirrors(
     let logs: Vec<FreeableLog> = logs.into_iter().map(of).collect();
     let mut warnings = incomplete_mirrors(&logs);
     let unknown: BTreeSet<&String> = logs.iter().flat_map(|log| &log.unknown_mirrors).collect();
-    let unknown = unknown.into_iter().map(|why| {
-        format!(
-            "It is unknown whether a mirror has the records to be deleted, so deleting them \
-             counts as data loss: {why}"
-        )
-    });
-    warnings.extend(unknown);
+    let lead = "It is unknown whether a mirror has the records to be deleted, so deleting them counts as data loss";
+    warnings.extend(unknown.into_iter().map(|why| format!("{lead}: {why}")));
     (logs, warnings)
 }
 
 /// Returns a message for each offset-syncs partition that is on other brokers.
 fn remote_syncs_warnings(facts: &MirrorClusterFacts) -> Vec<String> {
-    let unread = unread_syncs(facts).into_iter();
-    let unread = unread.map(|unread| {
+    let command = CommandLine::mirror_flows().to_string();
+    let warnings = unread_syncs(facts).into_iter().map(|unread| {
         let brokers: Vec<String> = unread.brokers.iter().map(ToString::to_string).collect();
-        format!(
-            "{}-{} is on broker {} (run {} there or against the cluster)",
-            unread.topic,
-            unread.partition,
-            brokers.join(", "),
-            CommandLine::mirror_flows()
-        )
+        let place = format!("{}-{} is on broker {}", unread.topic, unread.partition, brokers.join(", "));
+        format!("{place} (run {command} there or against the cluster)")
     });
-    unread.collect()
+    warnings.collect()
 }
 
 /// Returns a partition dir that indicates a mirror, preferably one with offset syncs.
 pub(super) fn first_mirror_dir(host: &Host) -> Option<String> {
-    let dirs = host.log_dirs.iter();
-    let listed = dirs.filter_map(|dir| host.disk().list(dir).ok()).flatten();
-    let here = listed.map(|entry| entry.name).filter(|name| {
-        let topic = name.rsplit_once('-').map(|(topic, _)| topic);
-        topic.is_some_and(shows_a_mirror)
-    });
-    here.min_by(|a, b| {
-        let [a, b] = [a, b].map(|name| (!name.starts_with(SYNCS_PREFIX), name));
-        a.cmp(&b)
-    })
+    let listed = host.log_dirs.iter().filter_map(|dir| host.disk().list(dir).ok()).flatten();
+    let is_of_mirror = |name: &String| name.rsplit_once('-').is_some_and(|(topic, _)| shows_a_mirror(topic));
+    let names = listed.map(|entry| entry.name).filter(is_of_mirror);
+    names.min_by_key(|name| (!name.starts_with(SYNCS_PREFIX), name.clone()))
 }
 
 fn mirror_copies(mirrors: &[CopiedTo], log: &FreeableLog) -> Vec<MirrorCopy> {
     let copies = mirrors.iter().filter_map(|mirror| {
-        Some(MirrorCopy {
-            mirror: mirror.mirror.clone(),
-            // A sync after the log end offset belongs to an earlier topic of the same name.
-            copied: mirror
-                .copied(&log.topic_partition)?
-                .filter(|copied| log.log_end_offset.is_none_or(|end| *copied < end)),
-            last_sync: mirror.last_sync,
-        })
+        // A sync after the log end offset belongs to an earlier topic of the same name.
+        let is_of_this_log = |copied: &Offset| log.log_end_offset.is_none_or(|end| *copied < end);
+        let copied = mirror.copied(&log.topic_partition)?.filter(is_of_this_log);
+        Some(MirrorCopy { mirror: mirror.mirror.clone(), copied, last_sync: mirror.last_sync })
     });
     copies.collect()
 }
@@ -581,10 +549,8 @@ fn incomplete_mirrors(logs: &[FreeableLog]) -> Vec<String> {
         let Some(end) = log.segments.last().map(|last| last.next_offset) else {
             continue;
         };
-        for mirror in &log.mirrors {
-            if mirror.uncopied(log.log_start_offset, end) > 0 {
-                *by_mirror.entry(&mirror.mirror).or_default() += 1;
-            }
+        for mirror in log.mirrors.iter().filter(|mirror| mirror.uncopied(log.log_start_offset, end) > 0) {
+            *by_mirror.entry(&mirror.mirror).or_default() += 1;
         }
     }
     let incomplete_mirrors = by_mirror.into_iter().map(|(mirror, count)| {

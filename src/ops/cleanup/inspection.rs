@@ -13,10 +13,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::deletable::{Deletable, SegmentQuery, first_mirror_dir, is_ahead_of_leader};
-use super::remedies::{
-    CompactionGoal, CompactionRequest, KeyReading, RemedyFinder, add_deleted_by_leader, check_named_compactions,
-};
-use super::running_broker::{outside_remedies, spares_broker};
+use super::other_files;
+use super::remedies::{CompactionGoal, KeyReading, RemedyFinder, add_deleted_by_leader, check_named_compactions};
+use super::running_broker::spares_broker;
 use super::space::{Followers, followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
 use crate::disk::{CachedStorage, ReadRateLimiter, map_while_waiting, pool_of};
@@ -32,7 +31,7 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::budget::DoubtfulCatchUp;
 use crate::plan::cleanup::{
     Also, BackupChoice, Candidates, Choices, CleanupGoal, CleanupRequest, FreeableLog, GroupCommits, MAX_SUGGESTIONS,
-    Remedy, RowName, Selection, VolumeGoal, VolumePart, VolumeRemedies, can_shorten, shorter_retentions,
+    Remedy, RowName, Selection, VolumeGoal, VolumePart, VolumeRemedies, can_shorten, shorter_retention,
 };
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::{RetainedLog, plan_retention};
@@ -153,7 +152,7 @@ impl CleanupInspection {
         let needs = space_needs(host, &facts);
         let mut own_needs = needs.clone();
         own_needs.retain(|need| !is_served && need.dirs.iter().any(|dir| spec.on.contains(dir)));
-        (deletable.notes).extend(unknown_catch_up(host, &facts, &own_needs));
+        deletable.notes.extend(unknown_catch_up(host, &facts, &own_needs));
         spec.logs = deletable.logs;
         let deleted_by_leader =
             if request.goal.has_list() { add_deleted_by_leader(&mut spec, &logs, &followers) } else { BTreeSet::new() };
@@ -167,28 +166,25 @@ impl CleanupInspection {
         let mut others = VolumeRemedies { active: files.active.clone(), ..VolumeRemedies::default() };
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
-            others.remedies = outside_remedies(context, host, dir, &mut deletable.notes);
+            others.remedies = other_files::files(context, host, dir, &mut deletable.notes).remedies;
+            others.remedies.extend(other_files::backups(context, dir));
         } else {
             for part in &mut parts {
-                let on = &part.log_dirs;
                 let finder = RemedyFinder {
                     context,
                     host,
                     spec: &spec,
-                    on,
+                    on: &part.log_dirs,
                     files: &files,
                     followers: &followers,
                     needs: &needs,
                 };
                 part.others = finder.find(deleted_by_leader.clone(), &mut deletable.notes);
                 let unlimited = ReadRateLimiter::unlimited();
-                let found = finder.compactions(&CompactionRequest {
-                    logs: &logs.iter().chain(&unlisted).collect::<Vec<_>>(),
-                    startup: &facts,
-                    choices,
-                    goal: CompactionGoal::new(keys, choices, part, &files),
-                    pace: may_read.then(|| live_pace.as_ref().unwrap_or(&unlimited)),
-                });
+                let pace = may_read.then(|| live_pace.as_ref().unwrap_or(&unlimited));
+                let all: Vec<_> = logs.iter().chain(&unlisted).collect();
+                let goal = CompactionGoal::new(keys, choices, part, &files);
+                let found = finder.compactions(&all, &facts, choices, goal, pace);
                 part.others.remedies.extend(found.remedies);
                 part.others.unread_compacted_bytes = found.unread_bytes;
                 uncompactable.extend(found.refusals);
@@ -264,8 +260,7 @@ impl CleanupInspection {
 
     /// Reads the commits of the consumer groups, which decide the order of the valid records.
     fn read_groups(&mut self, context: &Context, host: &Host, reach: CommitReach) {
-        let logs = self.files.logs.iter();
-        let partitions: Vec<_> = logs.map(|log| log.topic_partition.clone()).collect();
+        let partitions: Vec<_> = self.files.logs.iter().map(|log| log.topic_partition.clone()).collect();
         self.groups = if host.has_cluster_answer() {
             commits_within(context, host, &partitions, reach).0
         } else {
@@ -283,7 +278,7 @@ impl CleanupInspection {
         if self.parts.len() > 1 {
             return Ok(list.select_on(&self.parts, choices).0);
         }
-        let mut marks = list.marks(&choices.rows).map_err(unknown_row)?;
+        let mut marks = list.marks(&choices.rows).map_err(|row| unknown_row(&row))?;
         if let CleanupGoal::Marked(marked) = &self.spec.goal {
             list.add_marks(marked, &mut marks);
         }
@@ -409,7 +404,7 @@ impl CleanupInspection {
     }
 
     /// Returns the topics whose shorter retention frees the most. A topic is read only while it can be among them.
-    pub(super) fn shorter_retention(&self, target: u64) -> Vec<Remedy> {
+    pub(super) fn shorter_retentions(&self, target: u64) -> Vec<Remedy> {
         let on = &self.spec.on;
         let now = self.spec.now;
         let mut by_topic: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
@@ -437,7 +432,7 @@ impl CleanupInspection {
                     read_segment_time(&self.disk, self.live_pace.as_ref(), facts, index);
                 }
             }
-            for remedy in shorter_retentions(&logs, on, now, target) {
+            if let Some(remedy) = shorter_retention(&logs, now, target) {
                 best.insert((Reverse(remedy.freed.min(target)), topic), remedy);
             }
         }
@@ -448,7 +443,7 @@ impl CleanupInspection {
     /// change the selection or the list. The caller must then inspect again with all of them.
     fn read_listed_ends(&mut self, host: &Host) -> Option<()> {
         let chosen = &self.selection.plan;
-        let lines = dir_deletions(&[], &self.files.logs, (chosen, &self.groups), |_| None);
+        let lines = dir_deletions(&[], &self.files.logs, chosen, &self.groups, |_| None);
         let listed: HashSet<_> = lines.iter().map(|line| line.dir_name.as_str()).collect();
         let may_be_gone_on_leader = |log: &&FreeableLog| {
             let leader = host.cluster().and_then(|cluster| cluster.leaders.get(&log.topic_partition));
@@ -491,8 +486,7 @@ pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathB
         return Ok(host.log_dirs.clone());
     };
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let named = host.log_dirs.iter().find(|dir| real(dir) == real(on));
-    let Some(named) = named else {
+    let Some(named) = host.log_dirs.iter().find(|dir| real(dir) == real(on)) else {
         let dirs = host.log_dirs.iter().map(|dir| dir.display().to_string());
         let dirs = dirs.collect::<Vec<_>>().join(", ");
         let message = format!("{} is not a log dir of this broker", on.display());
@@ -555,9 +549,8 @@ pub(super) fn cleanup_spec(context: &Context, host: &Host, request: &CleanupRequ
     })
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "it converts an error")]
-fn unknown_row(row: RowName) -> OpError {
-    if let RowName::Compact(name) = &row {
+fn unknown_row(row: &RowName) -> OpError {
+    if let RowName::Compact(name) = row {
         return OpError::usage(format!("this volume has no compacted partition {name} that can be changed now"))
             .hint(format!("A compaction needs a stopped broker. {} lists the partitions.", CommandLine::segments()));
     }

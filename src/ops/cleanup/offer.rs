@@ -14,7 +14,7 @@ use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
 use crate::ops::volumes::usage::{self, growable};
-use crate::plan::cleanup::{Also, Choices, CleanupGoal, Remedy, SelectionObstacle, StaleProof, single_moves};
+use crate::plan::cleanup::{Also, Choices, CleanupGoal, PartitionBytes, Remedy, SelectionObstacle, StaleProof, single_moves};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::volumes::{OpenDeletedFiles, VolumeReport, VolumeRow};
 use crate::plan::{Class, Verdict};
@@ -23,10 +23,7 @@ use crate::present::cleanup::lasts_sentence;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer, KeptLeftover, ranked_deletions};
 use crate::present::cleanup::summary::{obstacle_text, unselected_compactions_text};
 use crate::present::text::bytes;
-use crate::terms::{CommandLine, GlobalOptions, TopicPartition, shell};
-
-/// The assumed read rate of Kafka's startup, in bytes per second.
-const STARTUP_READ_RATE: u64 = 100 << 20;
+use crate::terms::{CommandLine, TopicPartition, shell};
 
 /// Deleted files that a process keeps open are reported from this size on.
 const MIN_HELD_BYTES: u64 = 1 << 20;
@@ -51,21 +48,24 @@ impl CleanupInspection {
             .min_by_key(|(budget, gain)| budget.lasts(*gain).unwrap_or(u64::MAX));
         notes.extend(first_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
         if host.broker_state != HostBrokerState::Down && !spec.beside_broker {
-            notes.push(running_broker_text(dir, target, &planning_options(context)));
+            let offline = target.map_or_default(|target| {
+                let command = CommandLine::cleanup().free(target).on(dir).while_running();
+                format!(" For a log dir that the broker took offline, run: {}", command.with(&planning_options(context)))
+            });
+            notes.push(format!("The broker is running. Stop it to apply this plan.{offline}"));
         }
         let space = volume_facts(&[dir.to_owned()]);
         let needed = self.needs.iter().map(SpaceNeed::needed);
+        let other_replicas = |partition: &TopicPartition| Some((spec.replicas)(partition)?.elsewhere(spec.now));
         FreeOffer {
             dir: dir.to_owned(),
             target: target.unwrap_or(0),
             space: space.into_iter().find_map(|facts| facts.space),
             costless: Vec::new(),
-            deletions: ranked_deletions(&self.list(), &made.chosen, |partition| self.other_replicas(partition)),
-            commands: Vec::new(),
+            deletions: ranked_deletions(&self.list(), &made.chosen, other_replicas),
             kept: kept(made, &spec.goal),
             startup_free: needed.max().unwrap_or(made.startup.free),
             startup_reads: made.startup.reads,
-            startup_rate: STARTUP_READ_RATE,
             copies_here: self.quarantine_on_same_volume(made).is_some(),
             notes,
             at: context.now,
@@ -80,10 +80,15 @@ impl CleanupInspection {
     }
 
     /// Returns shorter retentions and the best moves as commands of their own, which only JSON lists.
-    pub(crate) fn single_commands(&self, made: &CleanupDraft, target: u64) -> Vec<Remedy> {
+    pub(crate) fn single_commands(&self, target: u64) -> Vec<Remedy> {
         let is_known = |partition: &TopicPartition| (self.spec.replicas)(partition).is_some();
-        let mut remedies = if target > 0 { self.shorter_retention(target) } else { Vec::new() };
-        remedies.extend(single_moves(&made.partitions, &self.others.rooms, target, is_known));
+        let mut remedies = if target > 0 { self.shorter_retentions(target) } else { Vec::new() };
+        let sizes = self.files.partitions(&self.spec.on).map(|log| PartitionBytes {
+            log_dir: log.log_dir.to_owned(),
+            partition: log.partition.clone(),
+            allocated: log.allocated,
+        });
+        remedies.extend(single_moves(&sizes.collect::<Vec<_>>(), &self.others.rooms, target, is_known));
         remedies
     }
 
@@ -166,22 +171,6 @@ impl CleanupInspection {
             freed => format!("Only {} can be freed, {} less than requested: {why}", bytes(freed), bytes(plan.missing)),
         })
     }
-
-    fn other_replicas(&self, partition: &TopicPartition) -> Option<String> {
-        let evidence = (self.spec.replicas)(partition)?;
-        Some(evidence.elsewhere(self.spec.now))
-    }
-}
-
-fn running_broker_text(dir: &Path, target: Option<u64>, options: &GlobalOptions) -> String {
-    let stop = "The broker is running. Stop it to apply this plan.";
-    match target {
-        None => stop.to_owned(),
-        Some(target) => format!(
-            "{stop} For a log dir that the broker took offline, run: {}",
-            CommandLine::cleanup().free(target).on(dir).while_running().with(options)
-        ),
-    }
 }
 
 /// Returns the stale files that are not deleted, each with the reason.
@@ -217,32 +206,28 @@ pub(super) fn without_data_loss(context: &Context, host: &Host, dir: &Path) -> V
 fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
     let advice = |text: String, next: String| Finding::new(FindingCode::Volume, Severity::Routine, text).next(next);
     let facts = &row.facts;
-    let source = facts.source.clone().unwrap_or_default();
+    let source = shell::quote_display(facts.source.as_deref().unwrap_or_default());
     let fs = facts.fs_type.as_deref().unwrap_or_default();
-    let mount = facts.mount_point.clone().unwrap_or_default();
+    let mount = shell::quote(facts.mount_point.clone().unwrap_or_default());
     let mut found = Vec::new();
     if let Some(space) = facts.space
         && fs.starts_with("ext")
         && space.reserved() > (space.total / OWN_RESERVE_DIVISOR).min(MAX_OWN_RESERVE)
     {
-        found.push(advice(
-            format!("{} is reserved for root and can be released without deleting anything", bytes(space.reserved())),
-            format!("tune2fs -m 0 {source}", source = shell::quote_display(&source)),
-        ));
+        let text = format!("{} is reserved for root and can be released without deleting anything", bytes(space.reserved()));
+        found.push(advice(text, format!("tune2fs -m 0 {source}")));
     }
     if let Some(growable) = growable(row) {
         let command = match fs {
-            "xfs" => format!("xfs_growfs {}", shell::quote(&mount)),
-            "btrfs" => format!("btrfs filesystem resize max {}", shell::quote(&mount)),
-            _ => format!("resize2fs {source}", source = shell::quote_display(&source)),
+            "xfs" => format!("xfs_growfs {mount}"),
+            "btrfs" => format!("btrfs filesystem resize max {mount}"),
+            _ => format!("resize2fs {source}"),
         };
         found.push(advice(format!("the device is {} larger than its file system", bytes(growable)), command));
     }
     if fs == "tmpfs" {
-        found.push(advice(
-            "a tmpfs can be enlarged while it is mounted".to_owned(),
-            format!("mount -o remount,size=SIZE {}", shell::quote(&mount)),
-        ));
+        let text = "a tmpfs can be enlarged while it is mounted".to_owned();
+        found.push(advice(text, format!("mount -o remount,size=SIZE {mount}")));
     }
     for held in facts.held.iter().filter(|held| held.allocated >= MIN_HELD_BYTES) {
         let open = DeletedSegment::open_in(held.pid, std::slice::from_ref(&facts.dir));
@@ -254,15 +239,9 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
         } else {
             "make that process close its files, or restart it".to_owned()
         };
-        found.push(advice(
-            format!(
-                "{} of deleted files is still held open by process {} ({})",
-                bytes(held.allocated),
-                held.pid,
-                held.command
-            ),
-            next,
-        ));
+        let size = bytes(held.allocated);
+        let text = format!("{size} of deleted files is still held open by process {} ({})", held.pid, held.command);
+        found.push(advice(text, next));
     }
     found
 }

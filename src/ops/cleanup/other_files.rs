@@ -39,10 +39,7 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Remedy> {
     });
     let remedies = here.map(|backup| {
         let freed = backup.freed_bytes();
-        let plan = backup.plan;
-        let dir = backup.dir;
-        let at = backup.at;
-        Remedy::new(RemedyAction::Backup { plan, dir, at }, freed)
+        Remedy::new(RemedyAction::Backup { plan: backup.plan, dir: backup.dir, at: backup.at }, freed)
     });
     let mut remedies: Vec<Remedy> = remedies.filter(|remedy| remedy.freed > 0).collect();
     remedies.order_by_key(|remedy| Reverse(remedy.freed));

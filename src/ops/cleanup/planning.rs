@@ -6,13 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::inspection::CleanupInspection;
+use super::inspection::{CleanupInspection, cleanup_spec};
 use super::remedies::plan_moves;
 use crate::disk::{VolumeSpace, pool_of};
 use crate::engine::{CleanupDraft, EngineError, add_moves, make_cleanup, moves_a_log_start};
 use crate::host::Host;
 use crate::log::{Finding, Severity, UsageKind};
-use crate::ops::cleanup::inspection::cleanup_spec;
 use crate::ops::offline::backups::usable_bytes;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, DataOrigin, OpError};
@@ -20,57 +19,26 @@ use crate::plan::cleanup::{Also, BackupObstacle, BackupVolume, CleanupBackup, Cl
 use crate::plan::volumes::{DirProblem, VolumeFacts};
 use crate::plan::{Class, Verdict};
 
-/// Why a cleanup could not be planned.
-#[derive(Debug)]
-pub(crate) enum CleanupError {
-    /// This quarantine dir is on the volume to be freed, so a backup would use up what the cleanup frees.
-    QuarantineOnSameVolume(PathBuf),
-    /// The plan moves a partition, so it cannot be undone, and it also deletes something that is to be kept.
-    MoveWithBackup,
-    /// The same for a plan that compacts a partition.
-    CompactionWithBackup,
-    /// A selected partition cannot be moved, for this reason.
-    NotMovable(String, String),
-    /// A log dir could not be read.
-    Engine(Box<EngineError>),
-}
-
-impl From<EngineError> for CleanupError {
-    fn from(error: EngineError) -> Self {
-        Self::Engine(Box::new(error))
-    }
-}
-
-impl From<CleanupError> for OpError {
-    fn from(error: CleanupError) -> Self {
-        match error {
-            CleanupError::Engine(error) => Self::from(*error),
-            CleanupError::MoveWithBackup => Self::refused(
-                "a plan that moves a partition keeps no backup, but this one also deletes records or other files",
-            )
-            .hint("To apply the moves first, add --lossless and select no file.")
-            .hint("To do both without a backup, add --quarantine none. That cannot be undone."),
-            CleanupError::CompactionWithBackup => Self::refused(
-                "a plan that compacts a partition keeps no backup, but this one also deletes records or other files",
-            )
-            .hint("To compact first, add --lossless and select no file.")
-            .hint("To do both without a backup, add --quarantine none. That cannot be undone."),
-            CleanupError::NotMovable(name, cause) => Self::refused(format!("cannot move {name}: {cause}")),
-            CleanupError::QuarantineOnSameVolume(dir) => Self::refused(format!(
-                "this cleanup frees nothing, because its backup would go to {} on the same volume",
-                dir.display()
-            ))
+/// Returns the refusal of a plan that can neither keep its backup in `quarantine` nor go without it.
+fn backup_refusal(obstacle: BackupObstacle, quarantine: &Path, has_moves: bool) -> OpError {
+    if obstacle == BackupObstacle::NoRoom {
+        let dir = quarantine.display();
+        return OpError::refused(format!("this cleanup frees nothing, because its backup would go to {dir} on the same volume"))
             .hint("To keep a backup on another volume, add --quarantine DIR.")
-            .hint("To delete without a backup, add --quarantine none. That cannot be undone."),
-        }
+            .hint("To delete without a backup, add --quarantine none. That cannot be undone.");
     }
+    let (changes, first_step) = if has_moves { ("moves", "apply the moves") } else { ("compacts", "compact") };
+    let message =
+        format!("a plan that {changes} a partition keeps no backup, but this one also deletes records or other files");
+    OpError::refused(message)
+        .hint(format!("To {first_step} first, add --lossless and select no file."))
+        .hint("To do both without a backup, add --quarantine none. That cannot be undone.")
 }
 
 impl CleanupInspection {
     /// Returns the plan without its moves, and without checking where the backup goes. The result is for display only.
     pub(crate) fn preview(&self) -> Result<CleanupDraft, EngineError> {
-        let groups = self.groups.clone();
-        let mut draft = (self.files).draft(&self.disk, &self.spec, &self.selection, groups)?;
+        let mut draft = self.files.draft(&self.disk, &self.spec, &self.selection, self.groups.clone())?;
         if self.is_served {
             for dir in &mut draft.made.plan.log_dirs {
                 *dir = dir.outside_part();
@@ -83,7 +51,7 @@ impl CleanupInspection {
     ///
     /// A backup on the volume to be freed is refused, with one exception. What loses nothing is deleted without a backup if
     /// the operator did not choose the quarantine. A plan with a move or a compaction never has a backup.
-    pub(crate) fn plan(&mut self, context: &Context, host: &Host) -> Result<CleanupDraft, CleanupError> {
+    pub(crate) fn plan(&mut self, context: &Context, host: &Host) -> Result<CleanupDraft, OpError> {
         let mut made = self.preview()?;
         let moves = plan_moves(context, host, self.selection.marked())?;
         if let Some(dir) = &self.spec.quarantine {
@@ -93,11 +61,7 @@ impl CleanupInspection {
                 has_no_undo: self.selection.marked().any(Remedy::has_no_undo),
                 has_room: self.quarantine_on_same_volume(&made).is_none(),
             };
-            let is_kept = backup.is_kept().map_err(|obstacle| match obstacle {
-                BackupObstacle::NoUndo if moves.is_some() => CleanupError::MoveWithBackup,
-                BackupObstacle::NoUndo => CleanupError::CompactionWithBackup,
-                BackupObstacle::NoRoom => CleanupError::QuarantineOnSameVolume(dir.clone()),
-            })?;
+            let is_kept = backup.is_kept().map_err(|obstacle| backup_refusal(obstacle, dir, moves.is_some()))?;
             if !is_kept {
                 self.spec.quarantine = None;
                 drop(made);
@@ -105,12 +69,10 @@ impl CleanupInspection {
             }
         }
         if let Some(moves) = moves {
-            let refused = moves.partitions().find_map(|log| match &log.verdict {
-                Verdict::Refused { cause } => Some((log.dir_name.clone(), cause.clone())),
-                _ => None,
-            });
-            if let Some((name, cause)) = refused {
-                return Err(CleanupError::NotMovable(name, cause));
+            for log in moves.partitions() {
+                if let Verdict::Refused { cause } = &log.verdict {
+                    return Err(OpError::refused(format!("cannot move {}: {cause}", log.dir_name)));
+                }
             }
             add_moves(&mut made.made.plan, moves);
             self.files.held.discount_moves(&mut made.made.plan);
@@ -130,10 +92,9 @@ impl CleanupInspection {
 
     /// Checks whether the operator must give up the backup explicitly.
     fn needs_backup(&self, made: &CleanupDraft) -> bool {
-        let mut remedies = self.selection.marked();
         moves_a_log_start(&made.chosen)
             || made.made.plan.deletes_kept_data()
-            || remedies.any(|remedy| remedy.also() == Some(Also::Replicas))
+            || self.selection.also().contains(&Also::Replicas)
     }
 
     /// Returns the quarantine dir if it is on a volume that `made` frees, or may free by another selection.

@@ -77,27 +77,25 @@ impl RemedyFinder<'_> {
             let budget = budget_on(self.context, self.host, self.needs, dir);
             VolumeBudget { ordinary: budget.pressure.as_ref().and_then(Pressure::ordinary_growth), ..budget }
         };
-        let context = self.context;
-        let spec = self.spec;
         let rooms = self.rooms();
         let mut remedies = Vec::new();
         let mut file_in_use = None;
         if let Some(dir) = self.on.first() {
-            remedies.extend(backups(context, dir));
-            let files = files(context, self.host, dir, warnings);
+            remedies.extend(backups(self.context, dir));
+            let files = files(self.context, self.host, dir, warnings);
             remedies.extend(files.remedies);
             file_in_use = files.in_use;
         }
         let on_disk = LazyCell::new(|| read_follower_logs(self.host.disk(), self.on));
         let log_end = |partition: &TopicPartition| Some(on_disk.get(partition)?.log.log_end);
-        let replicas = self.partitions().filter_map(|log| self.replica(log, log_end));
+        let replicas = self.files.partitions(self.on).filter_map(|log| self.replica(log, log_end));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {
             of_kind.order_by_key(|remedy| Reverse(remedy.gain()));
             remedies.extend(of_kind);
         }
         let partitions = self.files.logs.iter().map(|log| &log.topic_partition);
         let is_sole = |partition: &&TopicPartition| {
-            (spec.replicas)(partition).is_none_or(|known| known.others().next().is_none())
+            (self.spec.replicas)(partition).is_none_or(|known| known.others().next().is_none())
         };
         VolumeRemedies {
             remedies,
@@ -109,10 +107,6 @@ impl RemedyFinder<'_> {
             unread_compacted_bytes: 0,
             budget: self.on.first().map_or_default(budget),
         }
-    }
-
-    fn partitions(&self) -> impl Iterator<Item = PartitionOnDisk<'_>> {
-        self.files.partitions(self.on)
     }
 
     /// Returns what each other volume can take.
@@ -147,9 +141,8 @@ impl RemedyFinder<'_> {
             Remedy::new(action, log.allocated)
         };
         let fits = |remedy: &Remedy| (1..=room.bytes).contains(&remedy.gain());
-        let mut remedies: Vec<Remedy> = self.partitions().map(remedy).filter(fits).collect();
-        let plan = plan_moves(self.context, self.host, remedies.iter());
-        let plan = plan.ok().flatten();
+        let mut remedies: Vec<Remedy> = self.files.partitions(self.on).map(remedy).filter(fits).collect();
+        let plan = plan_moves(self.context, self.host, remedies.iter()).ok().flatten();
         let logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let movable = logs.filter(|log| matches!(log.verdict, Verdict::Move(_)));
         let movable: BTreeSet<_> = movable.filter_map(|log| log.topic_partition.as_ref()).collect();
@@ -179,19 +172,25 @@ impl RemedyFinder<'_> {
         proof.covers(end).then_some(remedy)
     }
 
-    /// Reads the keys of compacted partitions until `request.goal` is met, and returns a remedy for each that shrinks.
+    /// Reads the keys of compacted partitions until `goal` is met, and returns a remedy for each that shrinks.
     /// It gives up after `MAX_IN_VAIN` bytes without a gain, but still reads the partitions that the operator has
-    /// named.
-    pub(super) fn compactions(&self, request: &CompactionRequest<'_>) -> FoundCompactions {
-        let goal = request.goal;
+    /// named. Without a `pace`, no batch may be read.
+    pub(super) fn compactions(
+        &self,
+        logs: &[&RetainedLog],
+        startup: &StartupFacts,
+        choices: &Choices,
+        goal: CompactionGoal,
+        pace: Option<&ReadRateLimiter>,
+    ) -> FoundCompactions {
         let holders = self.host.holders();
-        let partitions = self.compacted_partitions(request.logs);
+        let partitions = self.compacted_partitions(logs);
         let total: u64 = partitions.iter().map(|(_, log)| log.facts.bytes()).sum();
         let mut found = FoundCompactions::default();
         let mut tally = Tally::default();
         for (on_disk, log) in partitions {
             let name = on_disk.partition.to_string();
-            let is_named = request.choices.rows.contains(&RowName::Compact(name.clone()));
+            let is_named = choices.rows.contains(&RowName::Compact(name.clone()));
             if on_disk.is_guarded() {
                 found.remedies.extend(
                     is_named.then(|| self.compaction_remedy(&on_disk, Compaction::unchanged(compaction_limits(log)))),
@@ -205,8 +204,7 @@ impl RemedyFinder<'_> {
                 _ => continue,
             };
             let has_given_up = tally.in_vain >= MAX_IN_VAIN || goal.is_for_list && tally.read >= MAX_READ_FOR_LIST;
-            let remedy = match (self.bounds(&on_disk, log, &holders(on_disk.partition), request.startup), request.pace)
-            {
+            let remedy = match (self.bounds(&on_disk, log, &holders(on_disk.partition), startup), pace) {
                 (Err(reason), _) => Err(reason.to_owned()),
                 (Ok(_), None) => {
                     found.unread_bytes += size;
@@ -216,7 +214,7 @@ impl RemedyFinder<'_> {
                     tally.unread += size;
                     continue;
                 }
-                (Ok(bounds), Some(pace)) => self.read_keys((&on_disk, log), (bounds, read_goal), pace, &mut tally),
+                (Ok(bounds), Some(pace)) => self.read_keys(&on_disk, log, bounds, read_goal, pace, &mut tally),
             };
             match remedy {
                 Ok(remedy) if remedy.freed > 0 => found.remedies.push(remedy),
@@ -239,14 +237,16 @@ impl RemedyFinder<'_> {
     /// Reads one partition until `goal` is met by a compaction that has room to run, and counts that in `tally`.
     fn read_keys(
         &self,
-        (on_disk, log): (&PartitionOnDisk<'_>, &RetainedLog),
-        (bounds, mut goal): (ReadBounds, ReadGoal),
+        on_disk: &PartitionOnDisk<'_>,
+        log: &RetainedLog,
+        bounds: ReadBounds,
+        mut goal: ReadGoal,
         pace: &ReadRateLimiter,
         tally: &mut Tally,
     ) -> Result<Remedy, String> {
         loop {
             let compaction =
-                self.files.compaction((self.host.disk(), pace), on_disk, (bounds, goal), compaction_limits(log))?;
+                self.files.compaction(self.host.disk(), pace, on_disk, bounds, goal, compaction_limits(log))?;
             let read = compaction.read_bytes;
             let freed = compaction.freed();
             let is_partial = compaction.is_partial;
@@ -357,16 +357,13 @@ pub(super) fn add_deleted_by_leader(
     let known = spec.logs.iter().enumerate();
     let known: BTreeMap<_, _> = known.map(|(at, log)| ((log.log_dir.clone(), log.dir_name.clone()), at)).collect();
     let mut partitions = BTreeSet::new();
-    for RetainedLog { facts, limits, .. } in logs {
-        if facts.role != LogRole::Current {
-            continue;
-        }
+    for retained @ RetainedLog { facts, .. } in logs {
         let Some(follower) = followers.get(&facts.topic_partition) else {
             continue;
         };
         let at = known.get(&(facts.log_dir.clone(), facts.dir_name.clone()));
         let before = at.and_then(|at| spec.logs.get(*at));
-        let Some(log) = follower.leader.deleted_segments((facts, limits), before) else {
+        let Some(log) = follower.leader.deleted_segments(retained, before) else {
             continue;
         };
         partitions.insert(facts.topic_partition.clone());
@@ -484,16 +481,6 @@ pub(super) fn check_named_compactions(choices: &Choices, refusals: &BTreeMap<Str
         }
     }
     Ok(())
-}
-
-/// What the operator has asked of the compactions on a volume.
-pub(super) struct CompactionRequest<'a> {
-    pub(super) logs: &'a [&'a RetainedLog],
-    pub(super) startup: &'a StartupFacts,
-    pub(super) choices: &'a Choices,
-    pub(super) goal: CompactionGoal,
-    /// The rate limit for batches, or `None` if none may be read.
-    pub(super) pace: Option<&'a ReadRateLimiter>,
 }
 
 /// The compactions of a volume.

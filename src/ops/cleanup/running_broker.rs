@@ -202,11 +202,6 @@ fn deleted_dirs(host: &Host, log_dir: &Path) -> Vec<(u64, Timestamp)> {
     .collect()
 }
 
-/// Returns the rows that touch no file of Kafka.
-pub(super) fn outside_remedies(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Remedy> {
-    [files(context, host, dir, warnings).remedies, backups(context, dir)].concat()
-}
-
 /// Completes the `logs` of the compacted topics that are worth a step on a volume, and returns their tombstones by
 /// partition dir. A cleanup has not read their timestamps and open transactions, which limit the cleaner.
 ///

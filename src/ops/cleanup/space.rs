@@ -28,9 +28,7 @@ use crate::plan::PlanKind;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{CleanerCopies, CleanerNeed, DeleteDelay, FirstRuns, LeaderCopy, expected_kept};
 use crate::plan::loss::{LossCause, RecordState};
-use crate::plan::preflight::{
-    LogDirFacts, PartitionFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts,
-};
+use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, ProblemKind, SpaceNeed, StartupFacts};
 use crate::plan::retention::{DirtyPart, RetainedLog};
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::{lasts_sentence, producers};
@@ -110,10 +108,7 @@ pub(crate) fn space_needs(host: &Host, facts: &StartupFacts) -> Vec<SpaceNeed> {
 
 /// Returns a warning if a volume lacks space and its need leaves out what some followers will fetch.
 pub(super) fn unknown_catch_up(host: &Host, facts: &StartupFacts, needs: &[SpaceNeed]) -> Option<String> {
-    let is_short = |dir: &&LogDirFacts| {
-        let mut short = needs.iter().filter(|need| need.missing() > 0);
-        short.any(|need| need.dirs.contains(&dir.path))
-    };
+    let is_short = |dir: &&LogDirFacts| needs.iter().any(|need| need.dirs.contains(&dir.path) && need.missing() > 0);
     let holders = host.holders();
     let known = followers(host, facts);
     let logs = facts.dirs.iter().filter(is_short).flat_map(LogDirFacts::logs);
@@ -159,15 +154,11 @@ pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem
             "The log dir is offline: the broker is running, but does not serve its {}.",
             plural(count, "partition", "partitions")
         );
-        let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text)
-            .dir(&dir.path)
-            .severity(Severity::Warning)
-            .next("Remove the cause, then restart the broker when preflight --stop allows it.");
-        Some(Problem { kind: ProblemKind::Offline, ..problem })
+        let next = "Remove the cause, then restart the broker when preflight --stop allows it.";
+        Some(Problem::warning(FindingCode::LogDir, text).kind(ProblemKind::Offline).dir(&dir.path).next(next))
     };
     let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|path| *path == dir.path);
-    let dirs = facts.dirs.iter().filter(is_offline);
-    dirs.filter_map(problem).collect()
+    facts.dirs.iter().filter(is_offline).filter_map(problem).collect()
 }
 
 /// Returns the budget of each volume, worst first.
@@ -208,8 +199,7 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
         let limit =
             format!("Once the broker runs and they write again, {} proposes a lasting fix.", CommandLine::status());
         let who = producers(budget.growing_topic());
-        let lasts = lasts_sentence(&budget, 0);
-        let (text, next) = match lasts {
+        let (text, next) = match lasts_sentence(&budget, 0) {
             Some(text) if budget.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
             Some(text) if budget.growing_topic().is_some() && budget.fills_within_goal() => {
                 (text, format!("Nothing keeps {who} from filling it. {limit}"))
@@ -220,11 +210,8 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
             ),
             _ => return None,
         };
-        let problem = Problem::new(FindingCode::SpaceStillMissing, StartupEffect::Nothing, text)
-            .dir(pressure.dirs.first()?)
-            .severity(Severity::Warning)
-            .next(next);
-        Some(Problem { kind: ProblemKind::Refills, ..problem })
+        let problem = Problem::warning(FindingCode::SpaceStillMissing, text).kind(ProblemKind::Refills);
+        Some(problem.dir(pressure.dirs.first()?).next(next))
     };
     filling.filter_map(problem).collect()
 }

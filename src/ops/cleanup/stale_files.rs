@@ -7,15 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use crate::disk::{LogDirListing, ReadOptions, RealStorage, Storage as _, WindowBuffer};
+use crate::disk::{LogDirListing, ReadOptions, RealStorage, WindowBuffer};
 use crate::engine::{damaged_partitions, obsolete_strays, offsets_of_dir, read_valid_records, topic_id};
-use crate::format::file_name::{DirName, META_PROPERTIES};
-use crate::format::meta_properties::MetaProperties;
+use crate::format::file_name::DirName;
 use crate::host::Host;
+use crate::host::identity::read_meta;
 use crate::metadata::MetadataImage;
 use crate::plan::cleanup::StaleProof;
 use crate::plan::preflight::LogDirFacts;
-use crate::terms::{TopicPartition, Uuid, limits};
+use crate::terms::{TopicPartition, Uuid};
 
 const NO_CURRENT_REPLICA: &str = "no other log dir has a current replica, so it may be the only copy";
 
@@ -71,7 +71,7 @@ impl StaleDirCheck {
         Self {
             impaired: if has_move { impaired_partitions(host) } else { BTreeSet::new() },
             broker: configured.or(host.identity.node_id),
-            ids: host.log_dirs.iter().filter_map(|dir| Some((dir.clone(), directory_id(dir)?))).collect(),
+            ids: host.log_dirs.iter().filter_map(|dir| Some((dir.clone(), read_meta(dir)?.directory_id?))).collect(),
             log_dirs: host.log_dirs.clone(),
             copies,
             has_all_dirs,
@@ -85,7 +85,6 @@ impl StaleDirCheck {
 
     /// Checks whether the dir `name` in `log_dir` is obsolete. `topic_id` comes from its `partition.metadata`.
     pub(crate) fn proof(&self, log_dir: &Path, name: &DirName, topic_id: Option<Uuid>) -> StaleProof {
-        let missing = |why: &str| StaleProof::Missing(why.to_owned());
         if let DirName::Delete(partition) = name {
             return self.deleted_proof(log_dir, partition, topic_id);
         }
@@ -93,10 +92,7 @@ impl StaleDirCheck {
             return missing("this host has no metadata that shows which broker it is assigned to");
         };
         if !self.knows_any {
-            return missing(
-                "this host's metadata lists none of the partitions here and may belong to another \
-                 cluster",
-            );
+            return missing("this host's metadata lists none of the partitions here and may belong to another cluster");
         }
         match name {
             DirName::Stray(partition) => {
@@ -150,7 +146,6 @@ impl StaleDirCheck {
 
     /// Checks whether the current replica has all offsets of the copies of its topic in `log_dir`.
     fn copy_proof(&self, log_dir: &Path, partition: &TopicPartition, topic: Option<Uuid>) -> StaleProof {
-        let missing = |why: &str| StaleProof::Missing(why.to_owned());
         let Some(current) = current_dir(&self.log_dirs, partition) else {
             return missing(NO_CURRENT_REPLICA);
         };
@@ -180,7 +175,6 @@ impl StaleDirCheck {
         partition: &TopicPartition,
         topic_id: Option<Uuid>,
     ) -> StaleProof {
-        let missing = |why: &str| StaleProof::Missing(why.to_owned());
         if current_dir(&self.log_dirs, partition).is_none() {
             return missing(NO_CURRENT_REPLICA);
         }
@@ -199,6 +193,10 @@ impl StaleDirCheck {
     }
 }
 
+fn missing(why: &str) -> StaleProof {
+    StaleProof::Missing(why.to_owned())
+}
+
 fn current_dir(log_dirs: &[PathBuf], partition: &TopicPartition) -> Option<PathBuf> {
     log_dirs.iter().map(|dir| dir.join(partition.to_string())).find(|dir| dir.is_dir())
 }
@@ -213,12 +211,4 @@ fn impaired_partitions(host: &Host) -> BTreeSet<TopicPartition> {
         }
     }
     impaired
-}
-
-fn directory_id(dir: &Path) -> Option<Uuid> {
-    let file = RealStorage.open(&dir.join(META_PROPERTIES)).ok()?;
-    let len = file.file_len().ok()?.min(limits::SMALL_FILE.bytes());
-    let mut bytes = vec![0; usize::try_from(len).ok()?];
-    let read = file.fill(&mut bytes, 0).ok()?;
-    MetaProperties::parse(bytes.get(..read)?).ok()?.directory_id
 }

@@ -70,9 +70,8 @@ impl CleanerNeed {
              with log.cleaner.enable=false.",
             size_text(self.wanted.saturating_sub(gained))
         );
-        let problem =
-            Problem::new(FindingCode::SpaceStillMissing, StartupEffect::FailsLater, text).severity(Severity::Warning);
-        Problem { kind: ProblemKind::CleanerCopy, ..problem.dir(&self.dir).next(next) }
+        let problem = Problem::new(FindingCode::SpaceStillMissing, StartupEffect::FailsLater, text);
+        problem.severity(Severity::Warning).kind(ProblemKind::CleanerCopy).dir(&self.dir).next(next)
     }
 }
 

@@ -88,6 +88,22 @@ pub struct DeletionTotals {
     pub groups: Option<Vec<GroupBelow>>,
 }
 
+impl DeletionTotals {
+    /// Returns the totals of a deletion that loses no record.
+    pub(crate) fn lossless(cost: DeletionCost, freed: u64) -> Self {
+        Self {
+            cost,
+            freed,
+            lost_bytes: 0,
+            lost_offsets: Some(0),
+            deleted_segments: 0,
+            log_start_before: None,
+            removes_dir: false,
+            groups: Some(Vec::new()),
+        }
+    }
+}
+
 /// What a compaction does to one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Compaction {
@@ -136,18 +152,9 @@ impl SegmentRewrite {
 
     pub(crate) fn step(&self) -> Step {
         let file = segment_file_name(self.base_offset, FileKind::Log);
-        Step {
-            action: StepAction::CopyPart {
-                source: file.clone(),
-                start: if self.is_disposable { self.old_len } else { 0 },
-                len: self.new_len,
-                replaces: Some(self.old_len),
-            },
-            file,
-            quarantine: Quarantine::Regenerable,
-            after_sync: true,
-            reason: "without overwritten and aborted records".to_owned(),
-        }
+        let start = if self.is_disposable { self.old_len } else { 0 };
+        let copy = StepAction::CopyPart { source: file.clone(), start, len: self.new_len, replaces: Some(self.old_len) };
+        synced_step(file, copy, "without overwritten and aborted records")
     }
 
     /// Decodes a step of a plan, which has only the length of the old file.
@@ -210,13 +217,13 @@ pub(crate) fn unfinished_compaction(name: &str) -> Finding {
 
 /// Returns the step that brings back the records of a guarded segment.
 pub(crate) fn finishing_step(base_offset: Offset) -> Step {
-    Step {
-        file: guard_name(base_offset),
-        action: StepAction::Rename { to: segment_file_name(base_offset, FileKind::Index) },
-        quarantine: Quarantine::Regenerable,
-        after_sync: true,
-        reason: "once the segment is back from the state dir".to_owned(),
-    }
+    let rename = StepAction::Rename { to: segment_file_name(base_offset, FileKind::Index) };
+    synced_step(guard_name(base_offset), rename, "once the segment is back from the state dir")
+}
+
+/// Returns a step that keeps no backup, and that waits until the earlier steps are durable.
+pub(crate) fn synced_step(file: impl Into<String>, action: StepAction, reason: &str) -> Step {
+    Step { after_sync: true, ..Step::new(file, action, Quarantine::Regenerable, reason) }
 }
 
 impl PartitionPlan {
@@ -314,7 +321,6 @@ impl RecoveryPlan {
             && self.log_dirs.iter().all(|dir| *dir == dir.outside_part())
     }
 
-    /// Checks whether the plan moves a partition to another log dir.
     pub(crate) fn has_move(&self) -> bool {
         self.partitions().any(|log| matches!(log.verdict, Verdict::Move(_)))
     }

@@ -33,15 +33,12 @@ impl GroupCommits {
         }
         let known = self.committed.get(partition).into_iter().flatten();
         let below = known.filter(|(_, committed)| **committed < start);
-        Some(
-            below
-                .map(|(group, committed)| GroupBelow {
-                    group: group.clone(),
-                    partition: partition.clone(),
-                    committed: *committed,
-                })
-                .collect(),
-        )
+        let group_below = |(group, committed): (&String, &Offset)| GroupBelow {
+            group: group.clone(),
+            partition: partition.clone(),
+            committed: *committed,
+        };
+        Some(below.map(group_below).collect())
     }
 
     fn has_no_groups(&self) -> bool {

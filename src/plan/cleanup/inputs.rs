@@ -6,6 +6,7 @@
 
 use std::path::PathBuf;
 
+use super::DeletionCost;
 use crate::log::UsageKind;
 use crate::log::catch_up::LeaderOnDisk;
 use crate::plan::retention::{
@@ -17,7 +18,6 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 /// Whether files are confirmed to be stale.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StaleProof {
-    /// The files are confirmed to be stale.
     Proved,
     /// The files could not be confirmed, for this reason.
     Missing(String),
@@ -36,8 +36,18 @@ pub struct StaleFiles {
     pub allocated: u64,
     /// Bytes of the `.log` files among them.
     pub log_bytes: u64,
-    /// Whether the files are confirmed to be stale.
     pub proof: StaleProof,
+}
+
+impl StaleFiles {
+    pub(crate) fn cost(&self) -> DeletionCost {
+        if self.kind == UsageKind::StrayDirs { DeletionCost::Stray } else { DeletionCost::Leftover(self.kind) }
+    }
+
+    /// Checks whether they are in the list of what can be freed. A stray dir needs a plan of its own.
+    pub(crate) fn is_offered(&self) -> bool {
+        self.proof == StaleProof::Proved && self.kind != UsageKind::StrayDirs
+    }
 }
 
 /// A segment that a cleanup may delete.
@@ -62,7 +72,6 @@ pub struct FreeableLog {
     pub log_dir: PathBuf,
     pub dir_name: String,
     pub topic_partition: TopicPartition,
-    /// The current log start offset.
     pub log_start_offset: Offset,
     /// The log end offset, if it is known without a scan.
     pub log_end_offset: Option<Offset>,
@@ -95,6 +104,16 @@ impl MirrorCopy {
 }
 
 impl FreeableLog {
+    /// Returns how many of the oldest segments can go without loss: past retention, deleted by the leader, or uploaded.
+    pub(crate) fn given_up(&self) -> usize {
+        self.segments.iter().take_while(|segment| segment.past_retention).count()
+    }
+
+    /// Returns the bytes that deleting the `count` oldest segments frees.
+    pub(crate) fn freed_by(&self, count: usize) -> u64 {
+        self.segments.iter().take(count).fold(0, |sum, segment| sum.saturating_add(segment.freed))
+    }
+
     /// Sets the mirrors, and the reasons why others are `unknown`. Deleting a segment that a mirror may not have copied
     /// counts as data loss, even if the segment is past retention.
     #[must_use]
@@ -123,9 +142,7 @@ pub(crate) fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogR
     let last = facts.segments.len().checked_sub(1)?;
     let mut segments = Vec::new();
     for (index, (segment, judged)) in facts.segments.iter().zip(&judged.segments).enumerate() {
-        let Some(next_offset) = facts.next_offset(index) else {
-            break;
-        };
+        let Some(next_offset) = facts.next_offset(index) else { break };
         if index == last || next_offset > high_watermark {
             break;
         }
@@ -244,14 +261,9 @@ impl LeaderCopy {
 
     /// Returns `known` with the segments that the leader has deleted marked as past retention, or `None` if that adds
     /// none.
-    pub(crate) fn deleted_segments(
-        &self,
-        (facts, limits): (&LogFacts, &RetentionLimits),
-        known: Option<&FreeableLog>,
-    ) -> Option<FreeableLog> {
-        let topic = &facts.topic_partition.topic;
-        let is_kept = is_internal(topic) || topic.starts_with("__");
-        if is_kept || limits.policy.compacts() || limits.may_be_tiered() {
+    pub(crate) fn deleted_segments(&self, log: &RetainedLog, known: Option<&FreeableLog>) -> Option<FreeableLog> {
+        let facts = &log.facts;
+        if is_protected(facts, &log.limits) {
             return None;
         }
         let closed = facts.segments.iter().zip(facts.segments.iter().skip(1));
@@ -261,11 +273,10 @@ impl LeaderCopy {
         let before = known.map_or(&[][..], |log| &log.segments);
         let active = before.get(segments.len()).filter(|segment| segment.next_offset <= self.log_start);
         segments.extend(active.map(|segment| FreeableSegment { past_retention: true, ..*segment }));
-        if segments.len() <= before.iter().take_while(|segment| segment.past_retention).count() {
+        if segments.len() <= known.map_or(0, FreeableLog::given_up) {
             return None;
         }
-        let count = segments.len();
-        segments.extend(before.iter().skip(count));
+        segments.extend(before.iter().skip(segments.len()));
         match known {
             // No mirror can still copy what the leader has deleted.
             Some(known) => Some(FreeableLog { segments, ..known.clone() }),

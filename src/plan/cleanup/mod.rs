@@ -31,7 +31,7 @@ pub(crate) use cleaner::{
 };
 pub(crate) use deletion::{
     Compaction, CompactionNeed, DeletionCost, DeletionTotals, SegmentRewrite, finishing_step, guard_name,
-    guarded_segment, is_outside_dir, outside_name, unfinished_compaction,
+    guarded_segment, is_outside_dir, outside_name, synced_step, unfinished_compaction,
 };
 pub(crate) use dir_deletion::{DeletionPiece, DirDeletion};
 pub(crate) use groups::groups_text;
@@ -40,7 +40,7 @@ pub(crate) use inputs::{
 };
 pub(crate) use remedy::{
     Also, FileInUse, MAX_SUGGESTIONS, MoveDestination, PartitionBytes, Remedy, RemedyAction, RollEffect, RowName,
-    VolumeRemedies, can_shorten, shorter_retentions, single_moves,
+    VolumeRemedies, can_shorten, shorter_retention, single_moves,
 };
 pub(crate) use request::{BackupChoice, Choices, CleanupRequest, MarkedRow, VolumeGoal};
 pub(crate) use selection::{

@@ -10,11 +10,12 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 
+use super::inputs::is_protected;
 use super::{Compaction, DeleteDelay, DeletionCost, DirDeletion, past_retention};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
-use crate::plan::retention::{LogRole, RetainedLog, WhatIf, is_internal, plan_retention};
+use crate::plan::retention::{RetainedLog, WhatIf, is_internal, plan_retention};
 use crate::plan::volumes::{CleanerChange, Fit, SizeLimit, VolumeChange};
 use crate::plan::{AdminRequest, Class};
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
@@ -155,17 +156,12 @@ impl Remedy {
         Self { action, freed, is_marked: false, within_ms: Some(0), brokers: Vec::new() }
     }
 
-    /// Returns the remedy that frees the marked pieces of `deletion`, or all of them if none is marked.
-    fn of_deletion(deletion: DirDeletion) -> Self {
-        let marked = deletion.marked;
-        let mut remedy = Self::new(RemedyAction::Delete(Box::new(deletion)), 0);
-        remedy.mark_pieces(marked);
-        remedy
-    }
-
     /// Returns the list of a volume that no broker serves. The `others` keep their indexes.
     pub(crate) fn list(mut others: Vec<Self>, deletions: Vec<DirDeletion>) -> Vec<Self> {
-        others.extend(deletions.into_iter().map(Self::of_deletion));
+        for deletion in deletions {
+            let marked = deletion.marked;
+            others.push_mut(Self::new(RemedyAction::Delete(Box::new(deletion)), 0)).mark_pieces(marked);
+        }
         others
     }
 
@@ -309,49 +305,40 @@ impl Remedy {
 
     /// Returns its request to a running broker. Files have none, because a cleanup deletes them.
     pub(crate) fn request(&self) -> Option<AdminRequest> {
-        let configs = |topic: &str, key: &str, value: String, segment_bytes: Option<u64>| {
-            let mut set = vec![(key.to_owned(), value)];
-            set.extend(segment_bytes.map(|bytes| ("segment.bytes".to_owned(), bytes.to_string())));
-            AdminRequest::Configs { topic: topic.to_owned(), set, reset: Vec::new() }
-        };
-        let request = match &self.action {
+        let setting = |key: &str, value: &dyn ToString| (key.to_owned(), value.to_string());
+        let (topic, set) = match &self.action {
+            RemedyAction::LocalRetention { topic, bytes } => (topic, vec![setting("local.retention.bytes", bytes)]),
+            RemedyAction::CompactionLag { topic, lag_ms, delay } => {
+                let mut set = vec![setting("max.compaction.lag.ms", lag_ms)];
+                if *delay == DeleteDelay::Zero {
+                    set.push(setting("file.delete.delay.ms", &0));
+                }
+                (topic, set)
+            }
+            RemedyAction::Roll { topic, segment_bytes, .. } => {
+                let mut set = vec![setting("segment.ms", &ROLL_MS)];
+                set.extend(segment_bytes.map(|bytes| setting("segment.bytes", &bytes)));
+                (topic, set)
+            }
+            RemedyAction::KeepCompacted { topic, change } => (topic, change.settings()),
+            RemedyAction::Retention(limit) => (&limit.topic, limit.settings()),
+            RemedyAction::Fit(fit) => return fit.request(),
+            RemedyAction::DeleteRecords(cuts) => return Some(AdminRequest::delete_records(cuts.clone())),
+            RemedyAction::Balance(_) => {
+                return Some(AdminRequest::Balance { broker: *self.brokers.first()?, tolerance: DEFAULT_TOLERANCE });
+            }
+            RemedyAction::Move { partition, to, .. } => {
+                let to = Some(to.display().to_string());
+                return Some(AdminRequest::Move { partition: partition.clone(), broker: *self.brokers.first()?, to });
+            }
             RemedyAction::Delete(_)
             | RemedyAction::Shorten { .. }
             | RemedyAction::Backup { .. }
             | RemedyAction::Files { .. }
             | RemedyAction::Compact { .. }
             | RemedyAction::Replica { .. } => return None,
-            RemedyAction::Fit(fit) => return fit.request(),
-            RemedyAction::Balance(_) => {
-                AdminRequest::Balance { broker: *self.brokers.first()?, tolerance: DEFAULT_TOLERANCE }
-            }
-            RemedyAction::Move { partition, to, .. } => AdminRequest::Move {
-                partition: partition.clone(),
-                broker: *self.brokers.first()?,
-                to: Some(to.display().to_string()),
-            },
-            RemedyAction::LocalRetention { topic, bytes } => {
-                configs(topic, "local.retention.bytes", bytes.to_string(), None)
-            }
-            RemedyAction::CompactionLag { topic, lag_ms, delay } => {
-                let mut set = vec![("max.compaction.lag.ms".to_owned(), lag_ms.to_string())];
-                if *delay == DeleteDelay::Zero {
-                    set.push(("file.delete.delay.ms".to_owned(), "0".to_owned()));
-                }
-                AdminRequest::Configs { topic: topic.clone(), set, reset: Vec::new() }
-            }
-            RemedyAction::KeepCompacted { topic, change } => {
-                AdminRequest::Configs { topic: topic.clone(), set: change.settings(), reset: Vec::new() }
-            }
-            RemedyAction::Roll { topic, segment_bytes, .. } => {
-                configs(topic, "segment.ms", ROLL_MS.to_string(), *segment_bytes)
-            }
-            RemedyAction::Retention(limit) => {
-                AdminRequest::Configs { topic: limit.topic.clone(), set: limit.settings(), reset: Vec::new() }
-            }
-            RemedyAction::DeleteRecords(cuts) => return Some(AdminRequest::delete_records(cuts.clone())),
         };
-        Some(request)
+        Some(AdminRequest::Configs { topic: topic.clone(), set, reset: Vec::new() })
     }
 
     /// Adds its effect on the volume to `change`.
@@ -361,12 +348,8 @@ impl Remedy {
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
-            RemedyAction::Roll { .. }
-            | RemedyAction::CompactionLag { .. }
-            | RemedyAction::KeepCompacted { .. }
-            | RemedyAction::DeleteRecords(_) => {
-                change.records += self.freed;
-            }
+            RemedyAction::DeleteRecords(_) => change.records += self.freed,
+            _ if self.hastens_kafka() => change.records += self.freed,
             RemedyAction::Move { partition, .. } => {
                 change.files += self.freed;
                 change.moved = Some(partition.to_string());
@@ -465,10 +448,8 @@ impl Fit {
     pub(crate) fn request(&self) -> Option<AdminRequest> {
         let topics = self.shortened().map(|(topic, seconds)| {
             let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
-            let smaller = self
-                .segment_bytes
-                .map(|bytes| bytes.max(topic.min_segment_bytes))
-                .filter(|bytes| *bytes < topic.segment_bytes);
+            let allowed = self.segment_bytes.map(|bytes| bytes.max(topic.min_segment_bytes));
+            let smaller = allowed.filter(|bytes| *bytes < topic.segment_bytes);
             set.extend(smaller.map(|bytes| ("segment.bytes".to_owned(), bytes.to_string())));
             (topic.name.clone(), set)
         });
@@ -566,49 +547,24 @@ impl FromStr for RowName {
     }
 }
 
-/// Returns the topics whose retention could be shortened, those that free the most first.
-///
-/// For each topic, `retention.ms` is halved until it frees `target` bytes in the log dirs `on`. If no value does, the
-/// one that frees the most is suggested.
-pub(crate) fn shorter_retentions(logs: &[RetainedLog], on: &[PathBuf], now: Timestamp, target: u64) -> Vec<Remedy> {
-    let mut logs: Vec<&RetainedLog> = logs.iter().filter(|log| can_shorten(log, on)).collect();
-    let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
-    logs.order_by_key(|log| topic(log));
-    let by_topic = logs.chunk_by(|a, b| topic(a) == topic(b));
-    let mut remedies: Vec<Remedy> = by_topic.filter_map(|logs| shorter_retention(logs, now, target)).collect();
-    remedies.order_by_key(|remedy| std::cmp::Reverse(remedy.freed.min(target)));
-    remedies.truncate(MAX_SUGGESTIONS);
-    remedies
-}
-
 /// Checks whether a shorter retention of `log` may be suggested to free the log dirs `on`.
 pub(crate) fn can_shorten(log: &RetainedLog, on: &[PathBuf]) -> bool {
-    let topic = &log.facts.topic_partition.topic;
-    on.contains(&log.facts.log_dir)
-        && log.facts.role == LogRole::Current
-        && !is_internal(topic)
-        && !topic.starts_with("__")
-        && log.limits.policy.deletes()
-        && !log.limits.policy.compacts()
-        && !log.limits.may_be_tiered()
+    on.contains(&log.facts.log_dir) && log.limits.policy.deletes() && !is_protected(&log.facts, &log.limits)
 }
 
-/// Halves `retention.ms` of one topic, rounded to hours or minutes, until that frees `target` more bytes than now.
-fn shorter_retention(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Remedy> {
+/// Halves `retention.ms` of one topic, rounded to hours or minutes, until that frees `target` more bytes than now. If no
+/// value does, the one that frees the most is suggested.
+pub(crate) fn shorter_retention(logs: &[RetainedLog], now: Timestamp, target: u64) -> Option<Remedy> {
     let freed = |overrides: WhatIf| -> u64 {
-        let of_log = |log: &&RetainedLog| {
+        let of_log = |log: &RetainedLog| {
             let limits = log.limits.what_if(overrides);
             let judged = plan_retention(&log.facts, &limits, now);
-            let expired = past_retention(&log.facts, &judged, true);
-            expired.map_or(0, |expired| expired.segments.iter().map(|of| of.freed).sum())
+            past_retention(&log.facts, &judged, true).map_or(0, |expired| expired.freed_by(usize::MAX))
         };
         logs.iter().map(of_log).sum()
     };
-    let age = |log: &&RetainedLog| {
-        let oldest = log.facts.segments.iter().map(|of| of.largest_timestamp.0);
-        oldest.min().map(|oldest| now.0.saturating_sub(oldest))
-    };
-    let oldest = logs.iter().filter_map(age).max()?;
+    let segments = logs.iter().flat_map(|log| &log.facts.segments);
+    let oldest = segments.map(|segment| now.0.saturating_sub(segment.largest_timestamp.0)).max()?;
     let current_ms = logs.iter().map(|log| log.config.retention_ms.value);
     let current_ms = current_ms.filter(|ms| *ms > 0).min().unwrap_or(i64::MAX);
     let already = freed(WhatIf::default());

@@ -43,7 +43,6 @@ pub(crate) struct Marks {
     remedies: BTreeSet<usize>,
 }
 
-/// The result of a selection.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Selection {
     /// Kafka's stale files and segments. Its totals include the remedies.
@@ -99,7 +98,6 @@ pub struct SelectedSegments {
 pub struct CleanupPlan {
     /// The stale files, in the order of selection.
     pub stale: Vec<usize>,
-    /// The segments of each log.
     pub segments: BTreeMap<usize, SelectedSegments>,
     pub freed: u64,
     /// The requested bytes that cannot be freed.
@@ -178,11 +176,7 @@ impl<'a> Candidates<'a> {
         (cut.is_none(), risk >= RecordRisk::Unread, cut, risk)
     }
 
-    /// Finds the rows with these names.
-    ///
-    /// # Errors
-    ///
-    /// Returns the first name that is not in the list.
+    /// Finds the rows with these names. The error is the first name that is not in the list.
     pub(crate) fn marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
         let mut marks = Marks::default();
         let remedies = self.others.remedies.iter().enumerate();
@@ -193,7 +187,7 @@ impl<'a> Candidates<'a> {
             match name {
                 RowName::Stale(dir) => {
                     let found = self.stale.iter().enumerate();
-                    let found = found.filter(|(_, files)| files.dir_name == *dir && is_offered(files));
+                    let found = found.filter(|(_, files)| files.dir_name == *dir && files.is_offered());
                     let found: Vec<usize> = found.map(|(at, _)| at).collect();
                     found.first().ok_or_else(unknown)?;
                     marks.stale.extend(found);
@@ -223,7 +217,7 @@ impl<'a> Candidates<'a> {
             }
         }
         for (at, files) in self.stale.iter().enumerate() {
-            if is_offered(files) && stale.contains(&(&files.log_dir, &files.dir_name, files.kind)) {
+            if files.is_offered() && stale.contains(&(&files.log_dir, &files.dir_name, files.kind)) {
                 marks.stale.insert(at);
             }
         }
@@ -257,19 +251,14 @@ impl<'a> Candidates<'a> {
         for at in &marks.remedies {
             selector.take_remedy(*at);
         }
-        let remedies = |selector: &mut Selector<'_>, kind| {
-            if choices.also.contains(&kind) {
-                selector.fill_with_remedies(kind);
-            }
-        };
         selector.fill_with_stale_files();
-        remedies(&mut selector, Also::Backups);
+        selector.fill_with_remedies(choices, Also::Backups);
         selector.fill_with_given_up_segments();
         if choices.also.contains(&Also::Compaction) {
             selector.fill_with_compactions();
         }
-        remedies(&mut selector, Also::Moves);
-        remedies(&mut selector, Also::Replicas);
+        selector.fill_with_remedies(choices, Also::Moves);
+        selector.fill_with_remedies(choices, Also::Replicas);
         if !choices.is_lossless {
             selector.fill_with_records(choices);
             if let Some(topic) = choices.topic.as_ref().filter(|topic| !choices.spares(topic)) {
@@ -422,22 +411,6 @@ pub(crate) fn plan_cleanup(goal: &CleanupGoal, leftovers: &[StaleFiles], logs: &
     candidates.select_for(goal).plan
 }
 
-/// Checks whether stale files are in the list. A stray dir needs a plan of its own.
-fn is_offered(stale: &StaleFiles) -> bool {
-    stale.proof == StaleProof::Proved && stale.kind != UsageKind::StrayDirs
-}
-
-/// Returns how many of the oldest segments can go without loss: past retention, deleted by the leader, or uploaded.
-fn given_up(log: &FreeableLog) -> usize {
-    let segments = log.segments.iter();
-    segments.take_while(|segment| segment.past_retention).count()
-}
-
-fn freed_by(log: &FreeableLog, count: usize) -> u64 {
-    let segments = log.segments.iter().take(count);
-    segments.fold(0, |sum, segment| sum.saturating_add(segment.freed))
-}
-
 /// What is selected in one directory of a log dir.
 #[derive(Debug, Clone, Copy, Default)]
 struct Taken {
@@ -501,16 +474,11 @@ impl<'a> Selector<'a> {
 
     /// Extends the selected prefix of a log to `count` segments.
     fn take_segments(&mut self, at: usize, count: usize) {
-        let Some(log) = self.all.logs.get(at) else {
-            return;
-        };
+        let Some(log) = self.all.logs.get(at) else { return };
         let before = self.segments.get(&at).copied().unwrap_or(0);
-        let more = log.segments.get(before..count.min(log.segments.len()));
-        let Some(more) = more.filter(|segments| !segments.is_empty()) else {
-            return;
-        };
+        let more = log.segments.get(before..count.min(log.segments.len())).unwrap_or_default();
         let freed = more.iter().fold(0_u64, |sum, segment| sum.saturating_add(segment.freed));
-        if self.add_part(&log.log_dir, &log.dir_name, freed) {
+        if !more.is_empty() && self.add_part(&log.log_dir, &log.dir_name, freed) {
             self.segments.insert(at, before + more.len());
         }
     }
@@ -518,9 +486,7 @@ impl<'a> Selector<'a> {
     /// Returns what a remedy adds to the selection, or `None` if it cannot be taken.
     fn added_by(&self, at: usize) -> Option<u64> {
         let remedy = self.all.others.remedies.get(at)?;
-        let taken = remedy.partition();
-        let taken = taken.map(|(dir, partition)| self.taken(dir, partition.to_string()));
-        let taken = taken.unwrap_or_default();
+        let taken = remedy.partition().map_or_default(|(dir, partition)| self.taken(dir, partition.to_string()));
         let fits = !remedy.is_move() || self.rooms.iter().any(|room| room.bytes >= remedy.gain());
         (fits && !taken.is_whole && !self.remedies.get(at)?.is_marked).then(|| remedy.gain().saturating_sub(taken.gain))
     }
@@ -556,7 +522,7 @@ impl<'a> Selector<'a> {
     fn fill_with_stale_files(&mut self) {
         let marked: BTreeSet<usize> = self.stale.iter().copied().collect();
         let offered = self.all.stale.iter().enumerate();
-        let offered = offered.filter(|(at, files)| is_offered(files) && !marked.contains(at));
+        let offered = offered.filter(|(at, files)| files.is_offered() && !marked.contains(at));
         let mut by_size: Vec<_> = offered.map(|(at, files)| (Reverse(files.allocated), at)).collect();
         by_size.sort_unstable();
         for (_, at) in by_size {
@@ -573,8 +539,8 @@ impl<'a> Selector<'a> {
         let logs = self.all.logs.iter().enumerate();
         let key = |(at, log): (usize, &FreeableLog)| {
             let is_local = !self.all.uploaded.contains(&log.topic_partition);
-            let count = given_up(log);
-            (is_local, Reverse(freed_by(log, count)), at, count)
+            let count = log.given_up();
+            (is_local, Reverse(log.freed_by(count)), at, count)
         };
         let mut order: Vec<_> = logs.map(key).collect();
         order.sort_unstable();
@@ -600,8 +566,11 @@ impl<'a> Selector<'a> {
         }
     }
 
-    /// Takes the largest remedies of a kind, and ends with the smallest one that is enough.
-    fn fill_with_remedies(&mut self, kind: Also) {
+    /// Takes the largest remedies of a kind that `choices` allow, and ends with the smallest one that is enough.
+    fn fill_with_remedies(&mut self, choices: &Choices, kind: Also) {
+        if !choices.also.contains(&kind) {
+            return;
+        }
         let of_kind = self.all.others.remedies.iter().enumerate();
         let of_kind = of_kind.filter(|(_, remedy)| remedy.also() == Some(kind));
         let mut order: Vec<_> = of_kind.filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at))).collect();
@@ -675,13 +644,12 @@ impl<'a> Selector<'a> {
         let logs = all.logs.iter().enumerate();
         let uploaded = logs.filter(|(_, log)| all.uploaded.contains(&log.topic_partition));
         plan.uploaded = uploaded.map(|(at, _)| at).collect();
-        let mut sizes: Vec<u64> = Vec::new();
         for at in &self.stale {
             if let Some(stale) = all.stale.get(*at)
                 && !self.taken(&stale.log_dir, stale.dir_name.clone()).is_whole
             {
                 plan.stale.push(*at);
-                sizes.push(stale.allocated);
+                plan.freed = plan.freed.saturating_add(stale.allocated);
             }
         }
         for (at, count) in &self.segments {
@@ -689,16 +657,15 @@ impl<'a> Selector<'a> {
             let Some(log) = all.logs.get(*at).filter(is_open) else {
                 continue;
             };
-            let harmless = given_up(log).min(*count);
-            let whole = freed_by(log, *count);
+            let harmless = log.given_up().min(*count);
+            let whole = log.freed_by(*count);
             let cost = if *count > harmless { DeletionCost::Records } else { plan.harmless_cost(*at) };
-            let freed_by_records = whole - freed_by(log, harmless);
+            let freed_by_records = whole - log.freed_by(harmless);
             plan.segments.insert(*at, SelectedSegments { count: *count, cost, freed_by_records });
-            sizes.push(whole);
+            plan.freed = plan.freed.saturating_add(whole);
         }
         let marked = self.remedies.iter().filter(|remedy| remedy.is_marked);
-        sizes.extend(marked.map(|remedy| remedy.freed));
-        plan.freed = sizes.into_iter().fold(0, u64::saturating_add);
+        plan.freed = marked.map(|remedy| remedy.freed).fold(plan.freed, u64::saturating_add);
         Selection { plan, remedies: self.remedies, gain: self.gain }
     }
 }

@@ -324,11 +324,7 @@ impl ServedVolume<'_> {
         };
         let action = RemedyAction::KeepCompacted { topic: of.name.to_owned(), change };
         let freed: u64 = of.logs.iter().map(freed).sum();
-        Some(Remedy {
-            within_ms: (freed > 0).then_some(CLEANER_BACKOFF_MS),
-            brokers: (self.holders)(of.name, None),
-            ..Remedy::new(action, freed)
-        })
+        Some(self.topic_row(of, action, freed, (freed > 0).then_some(CLEANER_BACKOFF_MS)))
     }
 
     /// Returns the row that makes the cleaner compact the partitions that it would leave alone, and that no roll
@@ -351,11 +347,8 @@ impl ServedVolume<'_> {
             _ => (DeleteDelay::Zero, 0),
         };
         let action = RemedyAction::CompactionLag { topic: of.name.to_owned(), lag_ms, delay };
-        Some(Remedy {
-            within_ms: if needs_write { None } else { Some(wait.saturating_add(delay_ms)) },
-            brokers: (self.holders)(of.name, None),
-            ..Remedy::new(action, freed)
-        })
+        let within_ms = if needs_write { None } else { Some(wait.saturating_add(delay_ms)) };
+        Some(self.topic_row(of, action, freed, within_ms))
     }
 
     /// Returns why the cleaner cannot shrink a topic. The rows in `without_room` lack only the room for its copy.
@@ -431,15 +424,16 @@ impl ServedVolume<'_> {
         Remedy { within_ms: Some(delay), brokers: self.broker.into_iter().collect(), ..Remedy::new(action, freed) }
     }
 
+    /// Returns the row of a setting of `topic`, which affects all of its brokers.
+    fn topic_row(&self, topic: &TopicLogs<'_>, action: RemedyAction, freed: u64, within_ms: Option<u64>) -> Remedy {
+        Remedy { within_ms, brokers: (self.holders)(topic.name, None), ..Remedy::new(action, freed) }
+    }
+
     /// Returns the row of a size limit, if that frees anything.
     fn limited(&self, topic: &TopicLogs<'_>, limit: u64, action: RemedyAction) -> Option<Remedy> {
         let freed = self.deleted_by(&topic.logs, Some(limit)).saturating_sub(self.deleted_by(&topic.logs, None));
         let delay = delete_delay(topic.logs.first()?).saturating_add(self.check_interval());
-        (freed > 0).then(|| Remedy {
-            within_ms: Some(delay),
-            brokers: (self.holders)(topic.name, None),
-            ..Remedy::new(action, freed)
-        })
+        (freed > 0).then(|| self.topic_row(topic, action, freed, Some(delay)))
     }
 
     fn local_retention(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
@@ -526,11 +520,8 @@ impl ServedVolume<'_> {
         } else {
             RollEffect::MayShrink
         };
-        (freed >= least).then(|| Remedy {
-            within_ms: None,
-            brokers: (self.holders)(of.name, None),
-            ..Remedy::new(RemedyAction::Roll { topic: of.name.to_owned(), segment_bytes, effect }, freed)
-        })
+        let action = RemedyAction::Roll { topic: of.name.to_owned(), segment_bytes, effect };
+        (freed >= least).then(|| self.topic_row(of, action, freed, None))
     }
 
     /// Returns the smallest moves that free `amount`. If there is none, it returns a balance and the largest moves.
@@ -639,13 +630,11 @@ fn delete_delay(log: &RetainedLog) -> u64 {
 
 /// Groups replicas by topic. The `flood` comes first, and the others follow by size.
 fn by_topic<'a>(logs: &[&'a RetainedLog], flood: Option<&str>) -> Vec<TopicLogs<'a>> {
-    let mut topics: BTreeMap<&str, (u64, Vec<&RetainedLog>)> = BTreeMap::new();
+    let mut topics: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
     for &log in logs {
-        let (bytes, of_topic) = topics.entry(&log.facts.topic_partition.topic).or_default();
-        *bytes += log.facts.bytes();
-        of_topic.push(log);
+        topics.entry(&log.facts.topic_partition.topic).or_default().push(log);
     }
-    let mut topics: Vec<_> = topics.into_iter().collect();
-    topics.order_by_key(|(name, (bytes, _))| (Some(*name) != flood, Reverse(*bytes)));
-    topics.into_iter().map(|(name, (_, logs))| TopicLogs { name, logs }).collect()
+    let mut topics: Vec<_> = topics.into_iter().map(|(name, logs)| TopicLogs { name, logs }).collect();
+    topics.order_by_cached_key(|topic| (Some(topic.name) != flood, Reverse(topic.bytes())));
+    topics
 }

@@ -128,16 +128,10 @@ fn contents(deletion: &DirDeletion) -> String {
         DeletionCost::Leftover(UsageKind::IndexCache) => "index cache",
         DeletionCost::Leftover(_) => "stale files",
         DeletionCost::Stray => "stray partition",
-        _ if (1..all).contains(&marked) => return format!("{marked} of {all} segments"),
-        DeletionCost::Uploaded => {
-            return plural(all as u64, "uploaded segment", "uploaded segments");
-        }
-        DeletionCost::PastRetention => {
-            return plural(all as u64, "expired segment", "expired segments");
-        }
-        DeletionCost::Records => {
-            return plural(all as u64, "oldest segment", "oldest segments");
-        }
+        _ if (1..all).contains(&marked) => &format!("{marked} of {all} segments"),
+        DeletionCost::Uploaded => &plural(all as u64, "uploaded segment", "uploaded segments"),
+        DeletionCost::PastRetention => &plural(all as u64, "expired segment", "expired segments"),
+        DeletionCost::Records => &plural(all as u64, "oldest segment", "oldest segments"),
     };
     name.to_owned()
 }
@@ -350,9 +344,7 @@ pub(super) fn record_risk(candidates: &Candidates<'_>, deletion: &DirDeletion) -
         return None;
     }
     let end = deletion.next_start().or_else(|| deletion.pieces.first()?.next_offset)?;
-    let name = DirName::parse(&deletion.dir_name);
-    let partition = name.partition()?;
-    Some(candidates.risk(partition, end))
+    Some(candidates.risk(DirName::parse(&deletion.dir_name).partition()?, end))
 }
 
 fn kind_text(kind: OtherFileKind, count: usize) -> String {
@@ -456,7 +448,8 @@ pub(crate) fn remedy_title(remedy: &Remedy) -> String {
         }
         RemedyAction::Fit(fit) => fit_text(fit),
         RemedyAction::Retention(SizeLimit { topic, bytes, kept_s, .. }) => {
-            format!("limit {topic} to {} per partition{}", text::bytes(*bytes), kept_remark(*kept_s))
+            let kept = kept_s.map_or_default(|seconds| format!(" ({} of records)", rough_duration(seconds)));
+            format!("limit {topic} to {} per partition{kept}", text::bytes(*bytes))
         }
         RemedyAction::DeleteRecords(cuts) => {
             if let [(partition, before)] = cuts.as_slice() {
@@ -478,16 +471,6 @@ fn fit_text(fit: &Fit) -> String {
     };
     let segments = fit.segment_bytes.map_or_default(|size| format!(", in segments of {}", bytes(size)));
     format!("keep {} of {} instead of {}{others}{segments}", kept(seconds), topic.name, kept_before(topic))
-}
-
-/// Returns the action of the next step that makes a volume fit.
-fn fit_action(fit: &Fit) -> String {
-    format!("{} (a volume of {} would avoid that)", fit_text(fit), bytes(fit.needed_size))
-}
-
-/// Returns how much time a size limit keeps, in brackets after a space.
-fn kept_remark(seconds: Option<u64>) -> String {
-    seconds.map_or_default(|seconds| format!(" ({} of records)", rough_duration(seconds)))
 }
 
 fn kept(seconds: u64) -> String {
@@ -599,7 +582,7 @@ pub(crate) fn remedy_brokers(remedy: &Remedy) -> String {
 /// Returns a row as the action of a next step.
 pub(crate) fn remedy_action(remedy: &Remedy) -> String {
     if let Some(fit) = remedy.fit() {
-        return fit_action(fit);
+        return format!("{} (a volume of {} would avoid that)", fit_text(fit), bytes(fit.needed_size));
     }
     if remedy.bounds_growth() {
         return format!("{}. The log cleaner then runs in time, and has room for its copy", remedy_title(remedy));

@@ -6,21 +6,18 @@
 pub(crate) mod backup;
 pub(crate) mod list;
 pub(crate) mod offer;
-
 pub(crate) mod summary;
 
 use std::collections::BTreeMap;
 
-use self::list::{needed_size_text, remedy_title, single_command};
-use super::confirm::class_label;
+use self::list::needed_size_text;
 use crate::format::argument::{parse_percent, share_of};
-use crate::plan::Class;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
     BackupChoice, Candidates, CleanupGoal, CleanupRequest, DeletionCost, DirDeletion, MarkedRow,
 };
 use crate::plan::retention::parse_retention_bytes;
-use crate::present::cleanup::offer::FreeOffer;
+use crate::present::cleanup::offer::{FreeOffer, STARTUP_READ_RATE};
 use crate::present::text::{self, bytes, duration, finding_sentence, plural, sentence};
 use crate::present::volumes::rough_duration;
 use crate::terms::command_line::Builder;
@@ -47,11 +44,7 @@ pub(crate) fn size(bytes: u64) -> String {
     }
 }
 
-/// Parses an amount to free, such as `500k` or `1.5 GiB`.
-///
-/// # Errors
-///
-/// Returns a message if `text` is not a size above zero.
+/// Parses an amount to free, such as `500k` or `1.5 GiB`. It must be above zero.
 pub(crate) fn parse_target(text: &str) -> Result<u64, String> {
     match parse_retention_bytes(text) {
         Ok(bytes) if bytes > 0 => Ok(bytes.unsigned_abs()),
@@ -73,15 +66,14 @@ pub(crate) fn parse_amount(text: &str, volume_size: Option<u64>) -> Result<u64, 
 /// Returns the name of a dir with its id shortened: `old-3.3f0c…-delete`.
 pub(crate) fn short_dir(name: &str) -> String {
     const ID: usize = 32;
-    let parts = name.rsplit_once('.').and_then(|(head, tail)| {
-        let (id, kind) = tail.split_at_checked(ID)?;
-        let is_id = id.bytes().all(|byte| byte.is_ascii_hexdigit());
-        (is_id && kind.starts_with('-')).then(|| (head, id.get(..4).unwrap_or(id), kind))
-    });
-    match parts {
-        Some((head, id, kind)) => format!("{head}.{id}…{kind}"),
-        None => name.to_owned(),
+    if let Some((head, tail)) = name.rsplit_once('.')
+        && let Some((id, kind)) = tail.split_at_checked(ID)
+        && id.bytes().all(|byte| byte.is_ascii_hexdigit())
+        && kind.starts_with('-')
+    {
+        return format!("{head}.{id:.4}…{kind}");
     }
+    name.to_owned()
 }
 
 /// Returns the free space and the time that the next startup needs.
@@ -91,7 +83,7 @@ pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
         bytes(offer.startup_free),
         duration(offer.startup_seconds()),
         bytes(offer.startup_reads),
-        text::rate(offer.startup_rate),
+        text::rate(STARTUP_READ_RATE),
     )
 }
 
@@ -120,12 +112,7 @@ impl CleanupNote {
 pub(crate) fn notes(offer: &FreeOffer) -> Vec<CleanupNote> {
     let note = |label, text: String, command| CleanupNote { label, text, command };
     let warnings = offer.notes.iter().map(|finding| note(CleanupNote::WARNING, finding_sentence(finding), None));
-    let costless = offer.costless.iter();
-    let costless = costless.map(|remedy| note("Or", sentence(&remedy.text), Some(remedy.next.clone())));
-    let commands = offer.commands.iter().map(|remedy| {
-        let risk = class_label(remedy.loses_records().then_some(Class::C));
-        note("Or", format!("Free {}: {} ({risk}).", bytes(remedy.freed), remedy_title(remedy)), single_command(remedy))
-    });
+    let costless = offer.costless.iter().map(|remedy| note("Or", sentence(&remedy.text), Some(remedy.next.clone())));
     let kept = offer.kept.iter().take(MAX_KEPT_NOTES).map(|kept| {
         let name = short_dir(&kept.dir_name);
         let size = bytes(kept.allocated);
@@ -136,8 +123,7 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<CleanupNote> {
         note("Kept", text, Some(CommandLine::cleanup().stale_files().to_string()))
     });
     let startup = note(CleanupNote::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
-    let all = warnings.chain(costless).chain(commands).chain(kept).chain(more);
-    all.chain([startup]).collect()
+    warnings.chain(costless).chain(kept).chain(more).chain([startup]).collect()
 }
 
 /// Returns the arguments of `krescue` for the same plan, with the rows that were selected by hand.
@@ -171,15 +157,6 @@ pub(crate) fn cleanup_command(request: &CleanupRequest) -> Builder<Cleanup> {
         .when(request.beside_broker, Builder::<Cleanup>::while_running)
 }
 
-/// Returns how long the volume lasts once it has gained `freed` bytes: `lasts about 40 min`.
-fn lasts_text(budget: &VolumeBudget, freed: u64) -> Option<String> {
-    Some(match budget.lasts(freed)? {
-        0..60 => "lasts less than a minute".to_owned(),
-        MAX_LASTING_SECONDS.. => "lasts more than a day".to_owned(),
-        seconds => format!("lasts about {}", rough_duration(seconds)),
-    })
-}
-
 /// Returns the remark after a step that frees `freed` bytes: ` (full again in about 40 min)`.
 pub(crate) fn refill_remark(budget: &VolumeBudget, freed: u64) -> Option<String> {
     Some(match budget.lasts(freed)? {
@@ -192,13 +169,14 @@ pub(crate) fn refill_remark(budget: &VolumeBudget, freed: u64) -> Option<String>
 /// Says how long the volume lasts once it has gained `freed` bytes, and at which rate.
 pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String> {
     let rate = bytes(budget.bytes_per_second);
-    let lasts = lasts_text(budget, freed)?;
-    let topic = budget.growing_topic().map(|topic| format!(", and topic {topic} grew most"));
+    let lasts = match budget.lasts(freed)? {
+        0..60 => "less than a minute".to_owned(),
+        MAX_LASTING_SECONDS.. => "more than a day".to_owned(),
+        seconds => format!("about {}", rough_duration(seconds)),
+    };
+    let topic = budget.growing_topic().map_or_default(|topic| format!(", and topic {topic} grew most"));
     let then = if freed > 0 { " then" } else { "" };
-    Some(format!(
-        "Producers last wrote {rate}/s{}. At that rate the free space{then} {lasts}.",
-        topic.unwrap_or_default()
-    ))
+    Some(format!("Producers last wrote {rate}/s{topic}. At that rate the free space{then} lasts {lasts}."))
 }
 
 /// Names the producers that fill the volume, of `topic` if one floods it.

@@ -1,20 +1,24 @@
 //! Builds the *offer* of a volume: the list of what can be deleted to free space, safest first, for the operator to
 //! choose from. A deletion is *marked* as far as it is selected. A *leftover* is a stale file, such as `*.deleted`.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::list::record_risk;
 use crate::log::Finding;
 use crate::plan::cleanup::{
-    Candidates, CleanupGoal, CleanupPlan, DeletionCost, DeletionPiece, DirDeletion, FreeableLog, GroupCommits, Remedy,
-    StaleFiles, StaleProof, VolumeRemedies,
+    Candidates, CleanupGoal, CleanupPlan, DeletionCost, DeletionPiece, DirDeletion, FreeableLog, FreeableSegment, GroupCommits,
+    StaleFiles, VolumeRemedies,
 };
 use crate::plan::volumes::SpaceFacts;
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// The maximum number of unmarked deletions in an offer.
 const MAX_UNMARKED: usize = 500;
+
+/// The assumed read rate of Kafka's startup, in bytes per second. It is not measured on this host.
+pub(crate) const STARTUP_READ_RATE: u64 = 100 << 20;
 
 /// Stale files that are not offered for deletion.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,16 +41,11 @@ pub struct FreeOffer {
     pub costless: Vec<Finding>,
     /// What can be deleted, safest first. The deletions that reach the target are marked.
     pub deletions: Vec<DirDeletion>,
-    /// The remedies that have commands of their own.
-    pub(crate) commands: Vec<Remedy>,
-    /// Stale files that are not offered.
     pub kept: Vec<KeptLeftover>,
     /// The free bytes that the next startup needs.
     pub startup_free: u64,
     /// The bytes that the next startup reads.
     pub startup_reads: u64,
-    /// The assumed read rate in bytes per second. It is not measured on this host.
-    pub startup_rate: u64,
     /// Whether the quarantine is on the same volume, where a backup frees nothing.
     pub copies_here: bool,
     /// Warnings about the offer.
@@ -60,29 +59,27 @@ pub struct FreeOffer {
 pub(crate) fn dir_deletions(
     leftovers: &[StaleFiles],
     logs: &[FreeableLog],
-    (chosen, groups): (&CleanupPlan, &GroupCommits),
+    chosen: &CleanupPlan,
+    groups: &GroupCommits,
     elsewhere: impl Fn(&TopicPartition) -> Option<String>,
 ) -> Vec<DirDeletion> {
-    let mut free: Vec<DirDeletion> = leftovers
-        .iter()
-        .enumerate()
-        .filter(|(_, of)| of.proof == StaleProof::Proved)
-        .filter(|(_, of)| of.kind != crate::log::UsageKind::StrayDirs)
-        .map(|(number, of)| DirDeletion {
-            log_dir: of.log_dir.clone(),
-            dir_name: of.dir_name.clone(),
-            cost: DeletionCost::Leftover(of.kind),
-            pieces: vec![DeletionPiece { freed: of.allocated, bytes: of.log_bytes, next_offset: None }],
+    let mut free = Vec::new();
+    for (number, stale) in leftovers.iter().enumerate().filter(|(_, stale)| stale.is_offered()) {
+        free.push(DirDeletion {
+            log_dir: stale.log_dir.clone(),
+            dir_name: stale.dir_name.clone(),
+            cost: DeletionCost::Leftover(stale.kind),
+            pieces: vec![DeletionPiece { freed: stale.allocated, bytes: stale.log_bytes, next_offset: None }],
             marked: usize::from(chosen.stale.contains(&number)),
             log_start: None,
             elsewhere: None,
             groups: None,
             groups_unasked: false,
-        })
-        .collect();
+        });
+    }
+    let piece = |of: &FreeableSegment| DeletionPiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) };
     for (number, log) in logs.iter().enumerate() {
-        let past = log.segments.iter().take_while(|of| of.past_retention);
-        let past = past.count();
+        let past = log.given_up();
         let count = chosen.segment_count(number);
         let (first, rest) = log.segments.split_at(past);
         let replicas = elsewhere(&log.topic_partition);
@@ -90,28 +87,22 @@ pub(crate) fn dir_deletions(
             (chosen.harmless_cost(number), first, count.min(past)),
             (DeletionCost::Records, rest, count.saturating_sub(past)),
         ];
-        free.extend(parts.into_iter().filter(|(_, segments, _)| !segments.is_empty()).map(
-            |(cost, segments, marked)| {
-                DirDeletion {
-                    log_dir: log.log_dir.clone(),
-                    dir_name: log.dir_name.clone(),
-                    cost,
-                    pieces: segments
-                        .iter()
-                        .map(|of| DeletionPiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) })
-                        .collect(),
-                    marked,
-                    log_start: Some(log.log_start_offset),
-                    elsewhere: replicas.clone(),
-                    groups: segments.last().and_then(|of| groups.below(&log.topic_partition, of.next_offset)),
-                    groups_unasked: groups.is_unasked,
-                }
-            },
-        ));
+        for (cost, segments, marked) in parts {
+            let Some(last) = segments.last() else { continue };
+            free.push(DirDeletion {
+                log_dir: log.log_dir.clone(),
+                dir_name: log.dir_name.clone(),
+                cost,
+                pieces: segments.iter().map(piece).collect(),
+                marked,
+                log_start: Some(log.log_start_offset),
+                elsewhere: replicas.clone(),
+                groups: groups.below(&log.topic_partition, last.next_offset),
+                groups_unasked: groups.is_unasked,
+            });
+        }
     }
-    free.order_by_key(|deletion| {
-        (deletion.cost.class(), std::cmp::Reverse(deletion.freed()), std::cmp::Reverse(deletion.whole()))
-    });
+    free.order_by_key(|deletion| (deletion.cost.class(), Reverse(deletion.freed()), Reverse(deletion.whole())));
     let mut unmarked = 0;
     free.retain(|deletion| {
         unmarked += usize::from(deletion.marked == 0);
@@ -126,7 +117,7 @@ pub(crate) fn ranked_deletions(
     chosen: &CleanupPlan,
     elsewhere: impl Fn(&TopicPartition) -> Option<String>,
 ) -> Vec<DirDeletion> {
-    let mut deletions = dir_deletions(all.stale, all.logs, (chosen, all.groups), elsewhere);
+    let mut deletions = dir_deletions(all.stale, all.logs, chosen, all.groups, elsewhere);
     deletions.order_by_cached_key(|deletion| record_risk(all, deletion));
     deletions
 }
@@ -134,7 +125,7 @@ pub(crate) fn ranked_deletions(
 impl FreeOffer {
     /// Returns the seconds that the next startup spends reading, at the assumed rate.
     pub(crate) fn startup_seconds(&self) -> u64 {
-        self.startup_reads.div_ceil(self.startup_rate.max(1))
+        self.startup_reads.div_ceil(STARTUP_READ_RATE)
     }
 }
 
@@ -175,11 +166,7 @@ impl CleanupCandidates {
     /// Returns the bytes of the stale files, or else of the segments past retention. A proposal never loses valid records.
     pub(crate) fn safe_amount(&self) -> Option<u64> {
         let stale = self.list().select_for(&CleanupGoal::Leftovers);
-        let expired = |log: &FreeableLog| -> u64 {
-            let segments = log.segments.iter().take_while(|segment| segment.past_retention);
-            segments.map(|segment| segment.freed).sum()
-        };
-        let amounts = [stale.gain, self.logs.iter().map(expired).sum()];
-        amounts.into_iter().find(|bytes| *bytes > 0)
+        let expired = self.logs.iter().map(|log| log.freed_by(log.given_up())).sum();
+        [stale.gain, expired].into_iter().find(|bytes| *bytes > 0)
     }
 }

@@ -8,7 +8,7 @@ use crate::format::quantity::short_list;
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
     CleanupGoal, CleanupPlan, Compaction, CompactionNeed, DeletionCost, FreeableLog, Remedy, RemedyAction,
-    SelectionObstacle, StaleFiles, StaleProof,
+    SelectionObstacle, StaleFiles,
 };
 use crate::plan::loss::LossClaim;
 use crate::plan::{Class, RecoveryPlan};
@@ -46,58 +46,38 @@ impl DeletionGroup<'_> {
     }
 }
 
-/// The deletions of a cleanup in groups, safest first.
-#[derive(Debug, Default)]
-pub(crate) struct CleanupSummary<'a> {
-    /// What the plan deletes.
-    pub(crate) selected: Vec<DeletionGroup<'a>>,
-}
-
-impl<'a> CleanupSummary<'a> {
-    pub(crate) fn of(plan: &CleanupPlan, stale: &'a [StaleFiles], logs: &'a [FreeableLog]) -> Self {
-        let mut summary = Self::default();
-        let selected_stale: BTreeSet<usize> = plan.stale.iter().copied().collect();
-        for (index, files) in stale.iter().enumerate() {
-            let is_selected = selected_stale.contains(&index);
-            let cost = match files.kind {
-                _ if files.proof != StaleProof::Proved => continue,
-                UsageKind::StrayDirs if is_selected => DeletionCost::Stray,
-                // Only `--strays` deletes a stray dir.
-                UsageKind::StrayDirs => continue,
-                kind => DeletionCost::Leftover(kind),
-            };
-            let count = files.files.len() as u64;
-            summary.add(is_selected, cost, &files.dir_name, count, files.allocated);
-        }
-        for (index, log) in logs.iter().enumerate() {
-            let selected = plan.segment_count(index);
-            let mut cost = plan.harmless_cost(index);
-            for (number, segment) in log.segments.iter().enumerate() {
-                if !segment.past_retention {
-                    cost = DeletionCost::Records;
-                }
-                summary.add(number < selected, cost, &log.dir_name, 1, segment.freed);
-            }
-        }
-        (summary.selected).order_by_key(|group| (group.cost.class(), std::cmp::Reverse(group.freed)));
-        summary
-    }
-
-    fn add(&mut self, is_selected: bool, cost: DeletionCost, dir: &'a str, count: u64, freed: u64) {
-        if !is_selected {
-            return;
-        }
-        let groups = &mut self.selected;
+/// Returns what `plan` deletes in groups, safest first.
+pub(crate) fn deletion_groups<'a>(
+    plan: &CleanupPlan,
+    stale: &'a [StaleFiles],
+    logs: &'a [FreeableLog],
+) -> Vec<DeletionGroup<'a>> {
+    let mut groups: Vec<DeletionGroup<'a>> = Vec::new();
+    let mut add = |cost: DeletionCost, dir: &'a str, count: u64, freed: u64| {
         let Some(group) = groups.iter_mut().find(|group| group.cost == cost) else {
-            let dirs = vec![dir];
-            return groups.push(DeletionGroup { cost, count, freed, dirs });
+            return groups.push(DeletionGroup { cost, count, freed, dirs: vec![dir] });
         };
         group.count += count;
         group.freed = group.freed.saturating_add(freed);
         if group.dirs.last() != Some(&dir) {
             group.dirs.push(dir);
         }
+    };
+    let in_list_order: BTreeSet<usize> = plan.stale.iter().copied().collect();
+    for files in in_list_order.into_iter().filter_map(|at| stale.get(at)) {
+        add(files.cost(), &files.dir_name, files.files.len() as u64, files.allocated);
     }
+    for (index, log) in logs.iter().enumerate() {
+        let mut cost = plan.harmless_cost(index);
+        for segment in log.segments.iter().take(plan.segment_count(index)) {
+            if !segment.past_retention {
+                cost = DeletionCost::Records;
+            }
+            add(cost, &log.dir_name, 1, segment.freed);
+        }
+    }
+    groups.order_by_key(|group| (group.cost.class(), std::cmp::Reverse(group.freed)));
+    groups
 }
 
 /// Names a single partition dir, and counts several.
@@ -133,11 +113,8 @@ pub(crate) fn usage_text(kind: UsageKind, files: u64, dirs: &[&str]) -> String {
 
 /// Returns the risk of what a selection deletes from Kafka's logs. A move, a refetch and other files lose no record.
 pub(crate) fn record_class(plan: &CleanupPlan, stale: &[StaleFiles]) -> Class {
-    let mut selected = plan.stale.iter().filter_map(|at| stale.get(*at));
-    if selected.any(|files| files.kind == UsageKind::StrayDirs) {
-        return Class::C;
-    }
-    plan.costs().map(DeletionCost::class).max().unwrap_or(Class::A)
+    let of_stale = plan.stale.iter().filter_map(|at| stale.get(*at)).map(StaleFiles::cost);
+    of_stale.chain(plan.costs()).map(DeletionCost::class).max().unwrap_or(Class::A)
 }
 
 /// Returns the answer for a plan that frees `freed` bytes.
@@ -239,7 +216,7 @@ pub(crate) fn unselected_compactions_text(unselected: &[&Remedy], is_allowed: bo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::cleanup::plan_cleanup;
+    use crate::plan::cleanup::{StaleProof, plan_cleanup};
 
     fn stale(dir: &str, kind: UsageKind, files: usize, allocated: u64) -> StaleFiles {
         StaleFiles {
@@ -266,11 +243,11 @@ mod tests {
             unproved,
         ];
         let plan = plan_cleanup(&CleanupGoal::Free(400), &all, &[]);
-        let summary = CleanupSummary::of(&plan, &all, &[]);
+        let groups = deletion_groups(&plan, &all, &[]);
         let rows = |groups: &[DeletionGroup<'_>]| -> Vec<(u64, String)> {
             groups.iter().map(|group| (group.freed, group.text())).collect()
         };
         let selected = "42 stale .deleted files in 2 partitions".to_owned();
-        assert_eq!(rows(&summary.selected), [(plan.freed, selected)]);
+        assert_eq!(rows(&groups), [(plan.freed, selected)]);
     }
 }

@@ -18,7 +18,7 @@ use crate::dashboard::panes::volumes::state::{MarkedItem, path_of_dir};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
     Also, BackupChoice, BackupObstacle, BackupSize, Candidates, Choices, CleanupBackup, CleanupGoal, CleanupRequest,
-    DeletionCost, DirDeletion, MarkedRow, Marks, Remedy, RemedyAction, RemedyList, StaleProof,
+    DeletionCost, DirDeletion, MarkedRow, Marks, Remedy, RemedyAction, RemedyList,
 };
 use crate::plan::{AdminRequest, Class, parse_partition};
 use crate::present::cleanup::list::CleanupList;
@@ -123,17 +123,8 @@ pub(crate) struct FreeDialog {
     pub(crate) real_dirs: BTreeMap<PathBuf, PathBuf>,
     pub(crate) backup_space: Option<u64>,
     pub(crate) backup: Option<BackupChoice>,
-    /// What to do when the offer arrives.
-    pub(crate) next: AfterRead,
-}
-
-/// What the form does when the offer arrives.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum AfterRead {
-    #[default]
-    Show,
-    /// Enter was pressed while the files were read.
-    Plan,
+    /// Whether Enter was pressed while the files were read, so that the plan opens when the offer arrives.
+    pub(crate) plans_when_read: bool,
 }
 
 impl FreeDialog {
@@ -144,8 +135,7 @@ impl FreeDialog {
 
     /// Puts an amount into the field, for typing to replace.
     pub(crate) fn propose(&mut self, target: Option<u64>) {
-        let text = target.map_or_else(String::new, text::bytes);
-        self.amount = TextField::proposed(text);
+        self.amount = TextField::proposed(target.map_or_default(text::bytes));
         self.target = target;
     }
 
@@ -166,10 +156,7 @@ impl FreeDialog {
     }
 
     pub(crate) fn offer(&self) -> Option<&Arc<FreeOffer>> {
-        match &self.stage {
-            FreeStage::Ranked(offer) => Some(offer),
-            FreeStage::Asking | FreeStage::Reading => None,
-        }
+        if let FreeStage::Ranked(offer) = &self.stage { Some(offer) } else { None }
     }
 
     pub(crate) fn marked(&self) -> impl Iterator<Item = &Remedy> + Clone {
@@ -244,8 +231,7 @@ impl FreeDialog {
     /// Marks `step` more pieces of the remedy with index `at`, if it is a deletion.
     pub(crate) fn mark_by(&mut self, at: usize, step: isize) {
         if let Some(deletion) = self.remedies.get(at).and_then(Remedy::deletion) {
-            let wanted = deletion.marked.saturating_add_signed(step);
-            self.mark(at, wanted.min(deletion.pieces.len()));
+            self.mark(at, deletion.marked.saturating_add_signed(step).min(deletion.pieces.len()));
         }
     }
 
@@ -580,7 +566,7 @@ impl FreeDialog {
         let mut missing = if self.is_given { self.target.unwrap_or(u64::MAX) } else { u64::MAX };
         let mut take = |contains: &dyn Fn(&MarkedItem) -> bool, freed: u64| {
             let marks = self.marks.iter().enumerate();
-            let found: Vec<_> = marks.filter(|mark| contains(mark.1)).map(|mark| mark.0).collect();
+            let found: Vec<_> = marks.filter(|(_, mark)| contains(mark)).map(|(at, _)| at).collect();
             let is_taken = !found.is_empty() && missing > 0;
             used.extend(found);
             if is_taken {
@@ -594,8 +580,7 @@ impl FreeDialog {
         let mut rows = list.marks(&names).unwrap_or_default();
         let mut take_path = |dir: &Path, path: &[UsageKey], freed| take(&|mark| mark.contains(dir, path), freed);
         for (at, stale) in list.stale.iter().enumerate() {
-            let is_offered = stale.proof == StaleProof::Proved && stale.kind != UsageKind::StrayDirs;
-            if is_offered && take_path(&stale.log_dir, &path_of_dir(stale.kind, &stale.dir_name), stale.allocated) {
+            if stale.is_offered() && take_path(&stale.log_dir, &path_of_dir(stale.kind, &stale.dir_name), stale.allocated) {
                 rows.stale.insert(at);
             }
         }
@@ -618,7 +603,7 @@ impl FreeDialog {
     /// Says which marks select nothing, and why.
     fn note_unused_marks(&mut self, is_unused: impl Fn(usize) -> bool) {
         let marks = self.marks.iter().enumerate();
-        let mut unused = marks.filter(|mark| is_unused(mark.0)).map(|mark| mark.1);
+        let mut unused = marks.filter(|(at, _)| is_unused(*at)).map(|(_, mark)| mark);
         self.left_out = unused.next().and_then(|mark| {
             let key = mark.path.last()?;
             let why = match key {
@@ -643,12 +628,11 @@ impl FreeDialog {
         if !self.is_given {
             self.propose(Some(all.target).filter(|target| *target > 0));
         }
-        let amount = if self.is_given { amount } else { self.target };
+        self.asked_amount = if self.is_given { amount } else { None };
+        self.listed_amount = if self.is_given { amount } else { self.target };
         let step = if self.is_given { None } else { step };
         let may_select =
             |remedy: &Remedy| remedy.is_harmless() || step.is_some_and(|request| is_named_by(remedy, request));
-        self.listed_amount = amount;
-        self.asked_amount = if self.is_given { amount } else { None };
         let recommended = all.recommended();
         self.remedies = std::mem::take(&mut all.remedies);
         self.live = Some(all);
@@ -663,7 +647,7 @@ impl FreeDialog {
         let is_used = |mark| self.marked().any(|remedy| self.is_served_remedy_in(mark, remedy));
         let used: Vec<bool> = self.marks.iter().map(is_used).collect();
         let first_marked = self.remedies.iter().position(|remedy| remedy.is_marked);
-        let is_typing = self.target != amount;
+        let is_typing = self.target != self.listed_amount;
         self.focus = if self.remedies.is_empty() || is_typing {
             FreeFocus::Amount
         } else {
@@ -691,10 +675,8 @@ impl FreeDialog {
 /// Checks whether the recommended `step` is this remedy. Limits are matched by topic or setting and not by value,
 /// because the values change while the volume grows.
 fn is_named_by(remedy: &Remedy, step: &AdminRequest) -> bool {
-    if matches!(remedy.action, RemedyAction::DeleteRecords(_)) {
-        return remedy.request().as_ref() == Some(step);
-    }
     match (&remedy.action, step) {
+        (RemedyAction::DeleteRecords(_), _) => remedy.request().as_ref() == Some(step),
         (_, AdminRequest::Several(_)) => remedy.fit().is_some(),
         (RemedyAction::Fit(_), AdminRequest::Configs { set, .. }) => set.iter().any(|(key, _)| key == "retention.ms"),
         (RemedyAction::Retention(limit), AdminRequest::Configs { topic: named, set, .. }) => {
@@ -754,7 +736,7 @@ mod tests {
         let leftovers = [leftover()];
         let logs = [log("a", &[(1, true), (2, false), (9, false)]), log("b", &[(5, false), (6, false)])];
         let chosen = plan_cleanup(&CleanupGoal::Free(target), &leftovers, &logs);
-        let deletions = dir_deletions(&leftovers, &logs, (&chosen, &GroupCommits::default()), |_| None);
+        let deletions = dir_deletions(&leftovers, &logs, &chosen, &GroupCommits::default(), |_| None);
         let mut dialog = FreeDialog::new("/d1".into(), "");
         dialog.remedies = Remedy::list(Vec::new(), deletions.clone());
         dialog.stage = FreeStage::Ranked(Arc::new(FreeOffer {
@@ -763,11 +745,9 @@ mod tests {
             space: None,
             costless: vec![],
             deletions,
-            commands: vec![],
             kept: vec![],
             startup_free: 0,
             startup_reads: 0,
-            startup_rate: 1,
             copies_here: false,
             notes: vec![],
             at: Timestamp(0),

@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::state::{ADD_RECORDS, AfterRead, FIELDS, FreeDialog, FreeFacts, FreeFocus, FreeStage};
+use super::state::{ADD_RECORDS, FIELDS, FreeDialog, FreeFacts, FreeFocus, FreeStage};
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -139,7 +139,7 @@ pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effect
     dialog.backup_space = Some(facts.backup_space);
     if let Some(remedies) = facts.live {
         dialog.show_live(remedies, facts.amount, step.as_ref());
-        if std::mem::replace(&mut dialog.next, AfterRead::Show) == AfterRead::Plan {
+        if std::mem::take(&mut dialog.plans_when_read) {
             submit(state, effects);
         }
     }
@@ -162,7 +162,6 @@ pub(crate) fn on_manual_remedies(state: &mut State, complete: FreeOffer) {
     {
         let offer = Arc::make_mut(offer);
         offer.costless = complete.costless;
-        offer.commands = complete.commands;
         offer.notes = complete.notes;
     }
 }
@@ -176,15 +175,14 @@ pub(crate) fn on_offer(state: &mut State, offer: Result<Arc<FreeOffer>, String>,
         Ok(offer) if offer.dir != dialog.dir => {}
         Ok(offer) => {
             dialog.show(offer);
-            let next = std::mem::replace(&mut dialog.next, AfterRead::Show);
             select(dialog);
-            if next == AfterRead::Plan {
+            if std::mem::take(&mut dialog.plans_when_read) {
                 submit(state, effects);
             }
         }
         Err(cause) => {
             dialog.stage = FreeStage::Asking;
-            dialog.next = AfterRead::Show;
+            dialog.plans_when_read = false;
             dialog.error = Some(cause);
         }
     }
@@ -201,7 +199,7 @@ fn select(dialog: &mut FreeDialog) {
 
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
-    dialog.next = AfterRead::Show;
+    dialog.plans_when_read = false;
     match (action, dialog.focus) {
         (Action::Enter, _) => submit(state, effects),
         (Action::Choose('d'), _) => dialog.is_unfolded = !dialog.is_unfolded,
@@ -348,7 +346,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
         offered = Some(target.unwrap_or(0));
     }
     let Some(offered) = offered.filter(|amount| target.is_none_or(|target| target == *amount)) else {
-        dialog.next = AfterRead::Plan;
+        dialog.plans_when_read = true;
         if dialog.stage != FreeStage::Reading && !dialog.dir.as_os_str().is_empty() {
             let dir = dialog.dir.clone();
             read(state, dir, effects);

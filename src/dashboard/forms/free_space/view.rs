@@ -22,7 +22,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{ADD_RECORDS, AfterRead, FIELDS, FreeDialog, FreeFocus, FreeStage};
+use super::state::{ADD_RECORDS, FIELDS, FreeDialog, FreeFocus, FreeStage};
 use crate::dashboard::forms::forecast::{self, VolumePreview};
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::drawn::ClickTarget;
@@ -78,11 +78,8 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
         page.notes(offer);
         page.effect(offer);
     } else if form.stage == FreeStage::Reading || form.error.is_none() {
-        let text = match form.next {
-            AfterRead::Show => "Looking for ways to free space. You can already type the amount.",
-            AfterRead::Plan => "Looking for ways to free space. The plan opens next.",
-        };
-        page.dialog.body.blank().text(text, theme.busy);
+        let next = if form.plans_when_read { "The plan opens next." } else { "You can already type the amount." };
+        page.dialog.body.blank().text(format!("Looking for ways to free space. {next}"), theme.busy);
     }
     page.problems();
     let mut dialog = page.dialog;
@@ -171,10 +168,7 @@ impl FreeSpaceView<'_> {
         for (index, row) in all.iter().enumerate().skip(first) {
             if shown.contains(&index) {
                 let spans = self.row(&list, row, focused == Some(index), available);
-                let target = match focused {
-                    Some(at) if at == index => ClickTarget::Key(KeyCode::Char(' ')),
-                    _ => ClickTarget::row(FIELDS.len() + index, self.form.focus_position()),
-                };
+                let target = self.row_target(index, focused == Some(index));
                 self.dialog.body.line(spans).clickable(target);
             } else {
                 hidden.push(*row);
@@ -204,24 +198,31 @@ impl FreeSpaceView<'_> {
         }
     }
 
-    /// Returns the cursor, the check box and the size of a row.
-    #[expect(clippy::fn_params_excessive_bools, reason = "independent facts")]
-    fn row_start(&self, is_marked: bool, has_focus: bool, freed: u64) -> Vec<Span<'static>> {
+    /// Returns the cursor, the check box, the size and the risk of a row.
+    fn row_start(&self, row: &Remedy, has_focus: bool) -> Vec<Span<'static>> {
         let theme = self.theme;
-        let (check, style) = if is_marked { ("[x]", theme.title) } else { ("[ ]", theme.text) };
+        let (check, style) = if row.is_marked { ("[x]", theme.title) } else { ("[ ]", theme.text) };
+        let (risk, class) = remedy_risk(row);
         vec![
             self.cursor(has_focus),
             Span::styled(check, if has_focus { theme.selected } else { theme.key }),
-            Span::styled(format!("{:>9}  ", bytes(freed)), style),
+            Span::styled(format!("{:>9}  ", bytes(row.freed)), style),
+            Span::styled(format!("{risk:<15}"), risk_style(class, theme)),
         ]
+    }
+
+    /// Makes a click move the focus to the row at `position`, or select the row that has it.
+    fn row_target(&self, position: usize, has_focus: bool) -> ClickTarget {
+        if has_focus {
+            return ClickTarget::Key(KeyCode::Char(' '));
+        }
+        ClickTarget::row(FIELDS.len() + position, self.form.focus_position())
     }
 
     fn row(&self, list: &CleanupList<'_>, row: &Remedy, has_focus: bool, available: u16) -> Vec<Span<'static>> {
         let theme = self.theme;
         let style = if row.is_marked { theme.title } else { theme.text };
-        let (risk, class) = remedy_risk(row);
-        let mut spans = self.row_start(row.is_marked, has_focus, row.freed);
-        spans.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
+        let mut spans = self.row_start(row, has_focus);
         spans.push(Span::raw(format!("{:<18}  ", remedy_object(row))));
         let left = available.saturating_sub(spans.iter().map(|span| width(&span.content)).sum());
         let place = remedy_place(row);
@@ -272,7 +273,7 @@ impl FreeSpaceView<'_> {
         }
         if !folded.is_empty() {
             let count = text::plural(folded.len() as u64, "note", "notes");
-            let target = ClickTarget::row(FIELDS.len() + self.form.row_count(), self.form.focus_position());
+            let target = ClickTarget::row(FIELDS.len() + form.row_count(), form.focus_position());
             // A typed amount takes `d` as text.
             let is_typing = form.focus == FreeFocus::Amount && form.amount.is_typed();
             let text = format!("  ▸ {count} ({})", if is_typing { "Tab" } else { "d" });
@@ -375,8 +376,7 @@ impl FreeSpaceView<'_> {
         let form = self.form;
         let theme = self.theme;
         let focus = form.focus;
-        self.entry("Volume", focus == FreeFocus::Volume, self.volume());
-        self.clickable_field(0, FreeFocus::Volume);
+        self.field("Volume", 0, self.volume());
         let mut amount = field_spans(&form.amount, focus == FreeFocus::Amount, theme);
         let freed = form.freed();
         let is_exceeded = |target| freed > target && bytes(freed) != bytes(target);
@@ -384,8 +384,7 @@ impl FreeSpaceView<'_> {
             amount.push(Span::styled(" or more", theme.text));
         }
         if focus == FreeFocus::Amount && form.target.is_none() {
-            let hint = "  such as 500k or 1.5 GiB";
-            amount.push(Span::styled(hint, theme.dim));
+            amount.push(Span::styled("  such as 500k or 1.5 GiB", theme.dim));
         } else if let Some(all) = &form.candidates
             && (1..form.target.unwrap_or(0)).contains(&all.missing)
             && !form.is_given
@@ -393,19 +392,15 @@ impl FreeSpaceView<'_> {
             let hint = format!("  {} needed, plus headroom", bytes(all.missing));
             amount.push(Span::styled(hint, theme.dim));
         }
-        self.entry("Amount", focus == FreeFocus::Amount, amount);
-        self.clickable_field(1, FreeFocus::Amount);
-        self.entry("Backup", focus == FreeFocus::Backup, self.backup());
-        self.clickable_field(2, FreeFocus::Backup);
+        self.field("Amount", 1, amount);
+        self.field("Backup", 2, self.backup());
     }
 
-    /// Makes a click select a field, or change the selected one.
-    fn clickable_field(&mut self, place: usize, field: FreeFocus) {
-        let target = if self.form.focus == field {
-            ClickTarget::Key(KeyCode::Right)
-        } else {
-            ClickTarget::row(place, self.form.focus_position())
-        };
+    /// Adds the field at `place` in [`FIELDS`]. A click selects it, or changes the selected one.
+    fn field(&mut self, label: &str, place: usize, body: Vec<Span<'static>>) {
+        let focus = self.form.focus_position();
+        self.entry(label, focus == place, body);
+        let target = if focus == place { ClickTarget::Key(KeyCode::Right) } else { ClickTarget::row(place, focus) };
         self.dialog.body.clickable(target);
     }
 
@@ -458,16 +453,10 @@ impl FreeSpaceView<'_> {
         self.dialog.body.text(header, theme.heading());
         for (at, row) in all.iter().enumerate().skip(first).take(height) {
             let has_focus = focused == Some(at);
-            let target = if has_focus {
-                ClickTarget::Key(KeyCode::Char(' '))
-            } else {
-                ClickTarget::row(FIELDS.len() + at, self.form.focus_position())
-            };
+            let target = self.row_target(at, has_focus);
             match *row {
                 FreeFocus::Row(index) if let Some(remedy) = remedies.get(index) => {
-                    let (risk, class) = remedy_risk(remedy);
-                    let mut start = self.row_start(remedy.is_marked, has_focus, remedy.freed);
-                    start.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
+                    let start = self.row_start(remedy, has_focus);
                     let indent = Span::raw(" ".repeat(start.iter().map(Span::width).sum()));
                     let body = &mut self.dialog.body;
                     body.hanging(start, vec![Span::raw(remedy_title(remedy))]).clickable(target.clone());

@@ -11,9 +11,8 @@ use crate::dashboard::state::work::WorkKind;
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageKind};
 use crate::plan::cleanup::{
     BackupChoice, CleanupGoal, CleanupRequest, DeletionCost, DeletionTotals, DirDeletion, FreeableLog, FreeableSegment,
-    GroupCommits, MarkedRow, Remedy, RemedyAction, StaleFiles, StaleProof, plan_cleanup,
+    GroupCommits, MarkedRow, StaleFiles, StaleProof, plan_cleanup,
 };
-use crate::plan::retention::WhatIf;
 use crate::plan::volumes::FileUsage;
 use crate::plan::{PlanKind, Verdict};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer, KeptLeftover, dir_deletions};
@@ -84,34 +83,26 @@ fn offer(target: u64) -> FreeOffer {
     let all = candidates();
     let chosen = plan_cleanup(&CleanupGoal::Free(target), &all.leftovers, &all.logs);
     let elsewhere = |partition: &TopicPartition| all.elsewhere.get(partition).cloned();
+    let advice = |text: &str, command: &str| Finding::new(FindingCode::Volume, Severity::Routine, text).next(command);
     FreeOffer {
         dir: dirs()[0].clone(),
         target,
         space: facts(false).report.rows[0].facts.space,
         costless: vec![
-            Finding::new(
-                FindingCode::Volume,
-                Severity::Routine,
+            advice(
                 "/var/lib/kafka/data1/java_pid812.hprof (4.00 GiB) is a heap dump.",
-            )
-            .next("rm /var/lib/kafka/data1/java_pid812.hprof"),
-        ],
-        deletions: dir_deletions(&all.leftovers, &all.logs, (&chosen, &all.groups), elsewhere),
-        commands: vec![
-            Remedy::new(
-                RemedyAction::Shorten { topic: "audit".to_owned(), limits: WhatIf::parse("retention.ms=36h").unwrap() },
-                12 * GIB,
+                "rm /var/lib/kafka/data1/java_pid812.hprof",
             ),
-            Remedy::new(
-                RemedyAction::Move {
-                    partition: TopicPartition::new("telemetry", 4),
-                    from: dirs()[0].clone(),
-                    to: dirs()[1].clone(),
-                    catch_up: 0,
-                },
-                78 * GIB,
+            advice(
+                "Free 12.0 GiB: shorten the retention of audit to 1 d 12 h (DATA LOSS).",
+                "krescue cleanup --past-retention audit --what-if retention.ms=129600000",
+            ),
+            advice(
+                "Free 78.0 GiB: move telemetry-4 to /var/lib/kafka/data2 (No data loss).",
+                "krescue move telemetry-4 --to /var/lib/kafka/data2",
             ),
         ],
+        deletions: dir_deletions(&all.leftovers, &all.logs, &chosen, &all.groups, elsewhere),
         kept: vec![KeptLeftover {
             dir_name: format!("lost-1.{ID}-stray"),
             allocated: 22 * GIB,
@@ -119,7 +110,6 @@ fn offer(target: u64) -> FreeOffer {
         }],
         startup_free: 12 * MIB,
         startup_reads: 31 * GIB,
-        startup_rate: 100 * MIB,
         copies_here: false,
         notes: vec![],
         at: NOW,
@@ -306,7 +296,7 @@ fn the_suggested_commands_can_be_read_whole() {
 fn the_form_is_usable_before_the_other_ways_are_found() {
     let mut session = on_pane(false);
     session.type_keys("F");
-    let first = FreeOffer { costless: vec![], commands: vec![], ..offer(180 * GIB) };
+    let first = FreeOffer { costless: vec![], ..offer(180 * GIB) };
     answer(&mut session, first);
     session.type_keys("73g");
     assert!(!session.screen(200, 50).contains("krescue move"));
