@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use tui_input::InputRequest;
 
-use crate::dashboard::kit::Direction;
-use crate::dashboard::panes::mirror::state::MirrorSort;
+use crate::dashboard::kit::Sort;
+use crate::dashboard::panes::mirror::state::MirrorColumn;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use crate::dashboard::panes::segments::state::facts::MapScale;
@@ -103,19 +103,11 @@ pub enum Action {
     ToggleMark,
     /// Sorts by the column so many places to the right.
     SortBeside(isize),
-    SortBy {
-        column: LogColumn,
-        direction: Direction,
-    },
-    SortReplicas {
-        column: ReplicaColumn,
-        direction: Direction,
-    },
-    /// Sorts the volumes, or what fills one, by a column.
-    SortVolumes {
-        column: VolumeColumn,
-        direction: Direction,
-    },
+    SortBy(Sort<LogColumn>),
+    SortReplicas(Sort<ReplicaColumn>),
+    /// Sorts the volumes, or what fills one.
+    SortVolumes(Sort<VolumeColumn>),
+    SortMirror(Sort<MirrorColumn>),
     /// Opens the form that frees space, with the given values filled in.
     FreeSpace {
         /// The bytes to free.
@@ -123,7 +115,6 @@ pub enum Action {
         /// A log dir on the volume; the selected one by default.
         dir: Option<PathBuf>,
     },
-    SortMirror(MirrorSort),
     /// Shows other replicas: the cluster's, this host's as a follower, as a leader.
     NextScope,
     /// Shows the whole cluster's log dirs, or this host's again.
@@ -289,7 +280,6 @@ impl Operation {
     }
 }
 
-/// A row of the menu.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MenuItem {
     /// The key that selects this row.

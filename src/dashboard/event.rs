@@ -19,7 +19,6 @@ use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::panes::kafka_log::state::LogRead;
 use crate::dashboard::panes::recovery::state::detail::BytesView;
-use crate::dashboard::panes::replicas::state::StoredReplicas;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::query::QueryAnswer;
 use crate::dashboard::state::advice::{BrokerAdvice, PlanFacts, Refused};
@@ -132,7 +131,7 @@ pub enum Event {
     HiddenTopics(HiddenTopics),
     Mirror(MirrorRead),
     /// The replica state was read from the metadata log on disk.
-    StoredReplicas(Arc<StoredReplicas>),
+    StoredReplicas(Arc<ClusterFacts>),
     /// The node that is being opened is a dedicated controller.
     ControllerFound,
     ControllerSampled(Arc<ControllerSample>),

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::panes::recovery::state::detail::{DetailItem, PartitionDetail};
+use crate::dashboard::panes::recovery::state::detail::DetailItem;
 use crate::dashboard::panes::replicas::state::table::ReplicaPage;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::state::State;
@@ -32,8 +32,7 @@ pub(crate) fn selected_partition(state: &State) -> Option<&PartitionRow> {
         }
         PaneId::Volumes if view.cluster_volumes.is_none() => {
             let volumes = &view.volumes;
-            let selected = volumes.item_cursor().and_then(|at| volumes.items().get(at));
-            let mut keys = volumes.path.iter().chain(selected.map(|item| &item.key));
+            let mut keys = volumes.path.iter().chain(volumes.selected_item().map(|item| &item.key));
             keys.find_map(|key| match key {
                 UsageKey::Log(name) => find(volumes.open.as_ref()?, name),
                 _ => None,
@@ -66,13 +65,13 @@ pub(super) fn selected_topic(state: &State) -> Option<String> {
 pub(super) fn selected_offset(state: &State) -> Option<Offset> {
     let view = &state.view;
     let world = state.shown();
-    let row = selected_partition(state)?;
+    selected_partition(state)?;
     if let Some(viewer) = &view.viewer {
         return Some(viewer.selected()?.first);
     }
     match view.pane {
-        PaneId::Recovery => match *PartitionDetail::items(world, row).get(view.detail.as_ref()?.cursor)? {
-            DetailItem::Segment(index) => Some(world.logs.planned(row)?.segments.get(index)?.base_offset),
+        PaneId::Recovery => match view.detail.as_ref()?.selected(world)? {
+            DetailItem::Segment(segment) => Some(segment.base_offset),
             DetailItem::Finding(_) => None,
         },
         PaneId::Segments => {
@@ -80,7 +79,7 @@ pub(super) fn selected_offset(state: &State) -> Option<Offset> {
             let segment = log.facts.segments.get(view.segments.segment_cursor(log)?)?;
             Some(segment.base_offset)
         }
-        PaneId::Volumes => match view.volumes.items().get(view.volumes.item_cursor()?)?.key {
+        PaneId::Volumes => match view.volumes.selected_item()?.key {
             UsageKey::Segment(base) => Some(Offset(base)),
             _ => None,
         },

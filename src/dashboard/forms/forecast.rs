@@ -58,7 +58,7 @@ impl VolumePreview {
     pub(crate) fn of_limits(state: &State) -> Option<Self> {
         let form = state.view.segments.form.as_ref()?;
         let named = form.topic_limits();
-        let (limits, _) = form.typed().wish();
+        let limits = form.limits();
         let topics = |volume: &Pressure| -> Vec<String> {
             let is_meant = |topic: &&str| match &form.scope {
                 WhatIfScope::Host => true,

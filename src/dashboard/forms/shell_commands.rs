@@ -8,7 +8,7 @@ use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{BACK, Dialog, DialogPlacement, KeyHint, Theme, row_mark};
 use crate::dashboard::operation::rules::repair_choices;
 use crate::dashboard::panes::mirror::state::{MirrorPage, MirrorRow};
-use crate::dashboard::panes::recovery::state::detail::{DetailItem, PartitionDetail};
+use crate::dashboard::panes::recovery::state::detail::DetailItem;
 use crate::dashboard::query::Query;
 use crate::dashboard::state::State;
 use crate::dashboard::state::work::WorkKind;
@@ -137,8 +137,7 @@ pub(crate) fn lines(state: &State) -> Vec<String> {
             lines.push("# Dump the selected file".to_owned());
             let path = path.display().to_string();
             lines.push(CommandLine::dump().file(std::path::Path::new(&path)).to_string());
-            let kind = PartitionDetail::items(world, row);
-            if matches!(kind.get(detail.cursor), Some(DetailItem::Segment(_))) {
+            if matches!(detail.selected(world), Some(DetailItem::Segment(_))) {
                 let path = shell::quote(&path);
                 lines.push(format!("kafka-dump-log.sh --files {path} --deep-iteration"));
             }
@@ -169,8 +168,7 @@ pub(crate) fn lines(state: &State) -> Vec<String> {
 /// Returns the commands for the Segments pane and its previewed limits.
 fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String> {
     let view = &state.view.segments;
-    let (limits, _) = view.what_if.wish();
-    let values = limits.to_string();
+    let values = view.tried_limits().to_string();
     let mut words = vec!["segments"];
     words.extend(view.open.as_ref().map(|(_, name)| name.as_str()));
     if !values.is_empty() {

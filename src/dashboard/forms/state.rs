@@ -11,7 +11,6 @@ use crate::dashboard::state::world::ShownPlan;
 use crate::plan::{AdminRequest, BrokerResult};
 use crate::route::next_step::NextStep;
 
-/// The state that the action dialogs share.
 #[derive(Debug, Clone, Default)]
 pub struct DialogsView {
     /// The content of the open plan dialog. Only one is open at a time.

@@ -18,23 +18,16 @@ pub(crate) const MIN_FOLDED: usize = 2;
 /// The key that lists the folded rows, and folds them again.
 pub(crate) const FOLD_KEY: char = 'z';
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Direction {
     /// The usual order: names ascending, sizes and severities descending.
+    #[default]
     Natural,
     /// The reverse of the usual order.
     Turned,
 }
 
 impl Direction {
-    #[must_use]
-    pub(crate) fn turned(self) -> Self {
-        match self {
-            Self::Natural => Self::Turned,
-            Self::Turned => Self::Natural,
-        }
-    }
-
     /// Turns a comparison in the usual order into one in this direction.
     pub(crate) fn apply(self, order: Ordering) -> Ordering {
         match self {
@@ -52,19 +45,63 @@ impl Direction {
     }
 }
 
-/// Returns the order by the column `step` places to the right of `column`. A new column starts in its usual direction.
-pub(crate) fn sort_beside<C: Copy + PartialEq>(columns: &[C], column: C, step: isize) -> (C, Direction) {
-    (neighbor(columns, column, step), Direction::Natural)
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SortOrder {
+    Ascending,
+    Descending,
+}
+
+/// A column that a pane can sort its rows by.
+pub(crate) trait SortKey: Copy + PartialEq {
+    fn title(self) -> &'static str;
+
+    /// Checks whether the usual order is descending, so that the largest or worst row comes first.
+    fn descends(self) -> bool;
+
+    /// Returns the title as one word of `:sort`.
+    fn command_name(self) -> String {
+        self.title().to_ascii_lowercase().replace(' ', "-")
+    }
+}
+
+/// The order of a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Sort<C> {
+    pub(crate) column: C,
+    pub(crate) direction: Direction,
+}
+
+impl<C: Copy + PartialEq> Sort<C> {
+    pub(crate) fn by(column: C) -> Self {
+        Self { column, direction: Direction::Natural }
+    }
+
+    pub(crate) fn turned(self) -> Self {
+        match self.direction {
+            Direction::Natural => Self { direction: Direction::Turned, ..self },
+            Direction::Turned => Self::by(self.column),
+        }
+    }
+
+    /// Returns the order by the column `step` places to the right. A new column starts in its usual direction.
+    pub(crate) fn beside(self, columns: &[C], step: isize) -> Self {
+        Self::by(neighbor(columns, self.column, step))
+    }
+
+    /// Returns the arrow in the title of `column`; `None` if the table is sorted by another one.
+    pub(crate) fn arrow(self, column: C) -> Option<SortOrder>
+    where
+        C: SortKey,
+    {
+        let descends = column.descends() == (self.direction == Direction::Natural);
+        (self.column == column).then_some(if descends { SortOrder::Descending } else { SortOrder::Ascending })
+    }
 }
 
 /// Returns the first column whose name starts with `typed`, ignoring case. An empty text names none.
-pub(crate) fn column_named<C: Copy, N: AsRef<str>>(
-    columns: impl IntoIterator<Item = C>,
-    typed: &str,
-    name: impl Fn(C) -> N,
-) -> Option<C> {
-    let starts = |name: &str| name.get(..typed.len()).is_some_and(|start| start.eq_ignore_ascii_case(typed));
-    columns.into_iter().find(|column| !typed.is_empty() && starts(name(*column).as_ref()))
+pub(crate) fn column_named<'a, C: SortKey + 'a>(columns: impl IntoIterator<Item = &'a C>, typed: &str) -> Option<C> {
+    let typed = typed.to_ascii_lowercase();
+    columns.into_iter().copied().find(|column| !typed.is_empty() && column.command_name().starts_with(&typed))
 }
 
 /// Compares names so that `orders-9` comes before `orders-10`.
@@ -204,6 +241,6 @@ mod tests {
 
     #[test]
     fn the_next_column_starts_in_its_usual_direction() {
-        assert_eq!(sort_beside(&["name", "size"], "size", 1), ("name", Direction::Natural));
+        assert_eq!(Sort::by("size").turned().beside(&["name", "size"], 1), Sort::by("name"));
     }
 }

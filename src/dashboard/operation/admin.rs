@@ -3,6 +3,7 @@
 //! In the Mirror pane, they set the consumer groups' offsets on the target cluster of a MirrorMaker 2 flow, or restore
 //! the previous ones.
 
+use crate::plan::retention::WhatIf;
 use crate::dashboard::action::{MenuItem, Operation, PaneId, RISK_IN_PLAN};
 use crate::dashboard::forms::plan::state::TemporaryChange;
 use crate::dashboard::panes::cluster_volumes;
@@ -322,12 +323,7 @@ fn previewed_configs(state: &State) -> Option<Vec<(String, String)>> {
     if state.view.pane != PaneId::Segments {
         return None;
     }
-    let (request, error) = state.view.segments.what_if.wish();
-    let ms = request.retention_ms.map(|ms| ("retention.ms".to_owned(), ms.to_string()));
-    let bytes = request.retention_bytes;
-    let bytes = bytes.map(|bytes| ("retention.bytes".to_owned(), bytes.to_string()));
-    let all: Vec<_> = ms.into_iter().chain(bytes).collect();
-    (error.is_none() && !all.is_empty()).then_some(all)
+    state.view.segments.valid_limits().map(WhatIf::settings)
 }
 
 /// Returns the changes to the running cluster that are in effect, as rows of the undo list. A change cannot be restored

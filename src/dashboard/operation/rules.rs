@@ -22,14 +22,14 @@ pub(crate) fn tried(state: &State) -> Option<CleanupGoal> {
         return None;
     }
     let view = &state.view.segments;
-    let (limits, error) = view.what_if.wish();
+    let limits = view.valid_limits()?;
     let facts = state.shown().retention.as_ref()?;
     let names = match view.scope(facts) {
         WhatIfScope::Partition(partition) => vec![partition.to_string()],
         WhatIfScope::Topic(topic) => [&[topic], view.more_topics()].concat(),
         WhatIfScope::Host => Vec::new(),
     };
-    (error.is_none() && !limits.is_empty()).then_some(CleanupGoal::Shorten { names, limits })
+    Some(CleanupGoal::Shorten { names, limits })
 }
 
 /// Returns the repair options of a damaged partition. One that is not available comes with the reason. Until the

@@ -53,5 +53,5 @@ pub(crate) trait Summary {
     fn height(&self, state: &State, width: u16) -> Height;
 
     /// Draws the content, most important facts first. `area` may have any size.
-    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer);
+    fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer);
 }

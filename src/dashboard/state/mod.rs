@@ -84,17 +84,12 @@ impl State {
     /// Sorts the rows again where the facts have changed. Call it before each frame.
     pub fn refresh(&mut self) {
         self.refresh_marks();
-        let world = match &self.frozen {
-            Some(frozen) => &frozen.world,
-            None => &self.world,
-        };
+        let world = self.frozen.as_ref().map_or(&self.world, |frozen| &frozen.world);
         self.view.table.refresh(&world.logs);
         self.view.replicas.refresh(&world.cluster);
         self.view.mirror.refresh(world.mirror.as_ref());
-        let retention = self.shown().retention.clone();
-        self.view.segments.refresh(retention.as_ref());
-        let volumes = self.shown().volumes.clone();
-        self.view.volumes.refresh(volumes.as_deref());
+        self.view.segments.refresh(world.retention.as_ref());
+        self.view.volumes.refresh(world.volumes.as_deref());
     }
 
     /// Has `action` run once the current handler returns. A pane or a form thus needs no import of the dispatcher.

@@ -34,11 +34,9 @@ pub enum Pending {
     Quit,
 }
 
-/// What the user has selected, opened and filtered.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct View {
-    /// The pane in front.
     pub pane: PaneId,
     pub table: LogTable,
     pub replicas: ReplicaTable,

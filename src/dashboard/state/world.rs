@@ -96,7 +96,6 @@ pub struct KilledJob {
     pub at: Timestamp,
 }
 
-/// The facts about the host and the cluster.
 #[derive(Debug, Clone, Default)]
 pub struct World {
     pub choices: Vec<BrokerChoice>,
@@ -105,11 +104,9 @@ pub struct World {
     /// When the log dirs were last listed.
     pub listed: Option<Timestamp>,
     pub list_error: Option<String>,
-    /// The newest plan.
     pub plan: Option<ShownPlan>,
     /// The scan or job that runs or ran last.
     pub work: Option<RunningWork>,
-    /// The job that ended last.
     pub ended: Option<FinishedJob>,
     /// The job that was killed before this session, if nothing newer ran on these log dirs.
     pub killed: Option<KilledJob>,

@@ -92,7 +92,7 @@ pub(crate) fn filter(state: &State) -> &Filter {
         PaneId::Segments => &state.view.segments.filter,
         PaneId::Volumes => &state.view.volumes.filter,
         PaneId::Mirror => &state.view.mirror.filter,
-        PaneId::KafkaLog if let Some(page) = &state.view.kafka_log => page.filter(),
+        PaneId::KafkaLog if let Some(page) = &state.view.kafka_log => &page.filter,
         _ => &state.view.table.filter,
     }
 }

@@ -1,15 +1,17 @@
 //! Dispatches the action of a key or a click to the pane in front, or handles it if all panes share it.
 
+use crate::plan::AdminRequest;
+use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use super::common::{self, filter, freeze, open_command, open_help, quit, save_screen, set_filter, toggle_mouse};
 use super::operations;
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{free_space, menu, next_step, plan, retention, service, shell_commands, truncate};
-use crate::dashboard::kit::{cursor, sort_beside};
+use crate::dashboard::kit::cursor;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::segments::state::facts::{HostKey, key as log_key};
-use crate::dashboard::panes::volumes::state::items::{UsageKey, VolumeSort};
+use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::{kafka_log, mirror, overview, records, recovery, replicas, segments, volumes};
 use crate::dashboard::query::Query;
 use crate::dashboard::recording::known;
@@ -28,8 +30,8 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
             PaneId::Overview => overview::update::on_action(state, &action),
             PaneId::Recovery => recovery::update::on_action(state, &action, effects),
             PaneId::Segments => segments::update::on_action(state, &action, effects),
-            PaneId::Volumes => volumes::update::on_action(state, &action, effects),
-            PaneId::Replicas => replicas::update::on_action(state, &action, effects),
+            PaneId::Volumes => volumes::update::on_action(state, &action),
+            PaneId::Replicas => replicas::update::on_action(state, &action),
             PaneId::Mirror => mirror::update::on_action(state, &action, effects),
             PaneId::Log => false,
             PaneId::KafkaLog => kafka_log::update::on_action(state, &action),
@@ -70,9 +72,9 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::ToggleMark => state.view.table.toggle_mark(),
         Action::FreeSpace { target, dir } => free_space::update::open(state, target, dir, effects),
         Action::SortBeside(_)
-        | Action::SortBy { .. }
-        | Action::SortReplicas { .. }
-        | Action::SortVolumes { .. }
+        | Action::SortBy(_)
+        | Action::SortReplicas(_)
+        | Action::SortVolumes(_)
         | Action::SortMirror(_)
         | Action::NextScope
         | Action::TurnOrder => sort_table(state, &action),
@@ -138,7 +140,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
         FormKind::FreeSpace => free_space::update::open(state, None, None, effects),
         FormKind::AcceptLoss => next_step::open_accept_loss(state, effects),
         FormKind::Evacuate => next_step::open_evacuation(state, effects),
-        FormKind::ElectAll => replicas::update::elect_all(state, effects),
+        FormKind::ElectAll => plan::open::plan_change(state, AdminRequest::Elect(Vec::new()), effects),
         FormKind::Undo => operations::on_operation(state, Operation::ListKept, effects),
     }
 }
@@ -238,28 +240,17 @@ fn sort_table(state: &mut State, action: &Action) {
     match (action, pane) {
         (Action::SortBeside(step), PaneId::Volumes) => volumes.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Mirror) => mirror.sort_beside(*step),
-        (Action::SortBeside(step), PaneId::Replicas) => replicas.sort_beside(*step),
-        (Action::SortBeside(step), _) => {
-            (table.sort, table.direction) = sort_beside(&LogColumn::ALL, table.sort, *step);
-        }
-        (Action::SortBy { column, direction }, _) => {
-            (table.sort, table.direction) = (*column, *direction);
-        }
-        (Action::SortReplicas { column, direction }, _) => {
-            (replicas.sort, replicas.direction) = (*column, *direction);
-        }
-        (&Action::SortVolumes { column, direction }, _) => {
-            *volumes.sort_mut() = VolumeSort { column, direction };
-        }
-        (&Action::SortMirror(sort), _) => mirror.sort_by(sort),
+        (Action::SortBeside(step), PaneId::Replicas) => replicas.sort = replicas.sort.beside(&ReplicaColumn::ALL, *step),
+        (Action::SortBeside(step), _) => table.sort = table.sort.beside(&LogColumn::ALL, *step),
+        (Action::SortBy(sort), _) => table.sort = *sort,
+        (Action::SortReplicas(sort), _) => replicas.sort = *sort,
+        (Action::SortVolumes(sort), _) => *volumes.sort_mut() = *sort,
+        (Action::SortMirror(sort), _) => mirror.sort_by(*sort),
         (Action::NextScope, _) => replicas.scope = replicas.scope.next(),
-        (Action::TurnOrder, PaneId::Volumes) => {
-            let sort = volumes.sort_mut();
-            sort.direction = sort.direction.turned();
-        }
-        (Action::TurnOrder, PaneId::Mirror) => mirror.turn(),
-        (Action::TurnOrder, PaneId::Replicas) => replicas.direction = replicas.direction.turned(),
-        (Action::TurnOrder, _) => table.direction = table.direction.turned(),
+        (Action::TurnOrder, PaneId::Volumes) => *volumes.sort_mut() = volumes.sort().turned(),
+        (Action::TurnOrder, PaneId::Mirror) => mirror.sort_by(mirror.sort().turned()),
+        (Action::TurnOrder, PaneId::Replicas) => replicas.sort = replicas.sort.turned(),
+        (Action::TurnOrder, _) => table.sort = table.sort.turned(),
         _ => {}
     }
     table.touch();

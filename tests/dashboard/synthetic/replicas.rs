@@ -12,7 +12,6 @@ use super::sizes;
 use crate::client::admin::quorum::QuorumReplica;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::panes::replicas::state::StoredReplicas;
 use crate::dashboard::panes::replicas::state::table::ReplicaListScope;
 use crate::dashboard::screen::root::Charset;
 use crate::dashboard::state::{ScreenSource, Setup};
@@ -262,7 +261,7 @@ fn enter_lists_the_partitions_of_a_broker_and_esc_goes_back() {
     let mut session = told();
     session.type_keys("k\n");
     assert_eq!(selected(&mut session), (0, "clicks-3 on 2".to_owned()));
-    assert_eq!(session.state.view.replicas.order().len(), 5);
+    assert_eq!(session.state.view.replicas.order.len(), 5);
     keep("replicas-broker", &mut session);
     session.assert_readable("A restart or a new leader restarts the fetcher.");
     session.assert_readable("kafka-configs.sh --alter --delete-config.");
@@ -407,7 +406,7 @@ fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
     let mut session = listed();
     session.event(Event::Tick(Timestamp(image.timestamp.0 + 3 * 3_600_000)));
     session.type_keys("5");
-    session.event(Event::StoredReplicas(Arc::new(StoredReplicas::new(&image, Some(1)))));
+    session.event(Event::StoredReplicas(Arc::new(ClusterFacts::of_image(&image, None, Some(1)))));
     keep("replicas-stored", &mut session);
     assert_shows(&mut session, (80, 24), &["from disk, 3 h", "Connecting to the brokers."]);
     let screen = session.screen(120, 32);
@@ -447,7 +446,7 @@ fn the_cursor_follows_a_replica_that_the_user_selected() {
     session.press(KeyCode::Esc);
     session.type_keys("j:sort partition\n");
     assert_eq!(selected(&mut session).1, "orders-7 on 3");
-    assert_eq!(session.state.view.replicas.order().len(), 14);
+    assert_eq!(session.state.view.replicas.order.len(), 14);
 }
 
 #[test]
@@ -487,7 +486,7 @@ fn the_filter_finds_a_broker_only_by_that_word() {
         let mut session = told();
         session.type_keys(&format!("/{filter}\n"));
         session.state.refresh();
-        assert_eq!(session.state.view.replicas.order().len(), rows, "{filter}");
+        assert_eq!(session.state.view.replicas.order.len(), rows, "{filter}");
     }
 }
 

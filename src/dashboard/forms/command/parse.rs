@@ -6,12 +6,11 @@ use std::path::PathBuf;
 
 use super::help::{self, COMMANDS, CommandHelp, help_of};
 use crate::dashboard::action::{Action, FormKind, Operation, OperationTarget, PaneId};
-use crate::dashboard::kit::{Direction, column_named, matching};
+use crate::dashboard::kit::{column_named, matching, Sort, SortKey};
 use crate::dashboard::operation::{self, admin};
-use crate::dashboard::panes::mirror::state::{MirrorColumn, MirrorSort};
+use crate::dashboard::panes::mirror::state::MirrorColumn;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
-use crate::dashboard::panes::volumes::state::items::VolumeColumn;
 use crate::dashboard::query::{ReportCommand, ReportKind};
 use crate::dashboard::selection::{self, find_log};
 use crate::dashboard::state::State;
@@ -227,19 +226,14 @@ fn shorten(state: &State, copies: BackupChoice) -> Result<Action, String> {
     Ok(Action::Do(Operation::CleanUp(Box::new(CleanupRequest { copies, ..CleanupRequest::new(tried) }))))
 }
 
-/// Returns a column's heading as one word of a command.
-fn column_name(column: VolumeColumn) -> String {
-    column.title().to_ascii_lowercase().replace(' ', "-")
-}
-
 /// Returns the column names that `:sort` accepts in the pane in front.
 fn sort_columns(state: &State) -> Vec<String> {
     let view = &state.view;
     match view.pane {
-        PaneId::Volumes => view.volumes.columns().iter().copied().map(column_name).collect(),
-        PaneId::Replicas => ReplicaColumn::ALL.map(|column| column.title().to_ascii_lowercase()).to_vec(),
-        PaneId::Mirror => view.mirror.page.columns().iter().copied().map(MirrorColumn::command_name).collect(),
-        _ => LogColumn::ALL.map(|column| column.title().to_ascii_lowercase()).to_vec(),
+        PaneId::Volumes => view.volumes.columns().iter().copied().map(SortKey::command_name).collect(),
+        PaneId::Replicas => ReplicaColumn::ALL.map(SortKey::command_name).to_vec(),
+        PaneId::Mirror => view.mirror.page.columns().iter().copied().map(SortKey::command_name).collect(),
+        _ => LogColumn::ALL.map(SortKey::command_name).to_vec(),
     }
 }
 
@@ -260,34 +254,23 @@ pub(crate) fn sort_by_title(state: &State, title: &str) -> Option<Action> {
 
 /// Parses `:sort`. Without `descending`, the column is sorted in its natural direction.
 fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, String> {
-    let unknown = |name: &str| {
-        let names = sort_columns(state).join(", ");
-        format!("There is no column named {name}. The columns are: {names}")
-    };
-    let direction = |descends_by_default: bool| match descending {
-        Some(wanted) if wanted != descends_by_default => Direction::Turned,
-        _ => Direction::Natural,
-    };
-    match state.view.pane {
+    let view = &state.view;
+    let action = match view.pane {
         PaneId::Volumes => {
-            let columns = state.view.volumes.columns().iter().copied();
-            let column = column_named(columns, name, column_name).ok_or_else(|| unknown(name))?;
-            Ok(Action::SortVolumes { column, direction: direction(column.descends()) })
+            column_named(view.volumes.columns(), name).map(|column| Action::SortVolumes(directed(column, descending)))
         }
-        PaneId::Segments => Err("Press < or > to sort this table, and o to reverse it.".to_owned()),
-        PaneId::Replicas => {
-            let column = ReplicaColumn::parse(name).ok_or_else(|| unknown(name))?;
-            Ok(Action::SortReplicas { column, direction: direction(column.descends()) })
-        }
+        PaneId::Segments => return Err("Press < or > to sort this table, and o to reverse it.".to_owned()),
+        PaneId::Replicas => ReplicaColumn::parse(name).map(|column| Action::SortReplicas(directed(column, descending))),
         PaneId::Mirror => {
-            let column = MirrorColumn::parse(&state.view.mirror.page, name).ok_or_else(|| unknown(name))?;
-            Ok(Action::SortMirror(MirrorSort { column, direction: direction(column.descends()) }))
+            MirrorColumn::parse(&view.mirror.page, name).map(|column| Action::SortMirror(directed(column, descending)))
         }
-        _ => {
-            let column = LogColumn::parse(name).ok_or_else(|| unknown(name))?;
-            Ok(Action::SortBy { column, direction: direction(column.descends()) })
-        }
-    }
+        _ => LogColumn::parse(name).map(|column| Action::SortBy(directed(column, descending))),
+    };
+    action.ok_or_else(|| format!("There is no column named {name}. The columns are: {}", sort_columns(state).join(", ")))
+}
+
+fn directed<C: SortKey>(column: C, descending: Option<bool>) -> Sort<C> {
+    if descending.is_some_and(|wanted| wanted != column.descends()) { Sort::by(column).turned() } else { Sort::by(column) }
 }
 
 fn decide(words: &[&str], on_loss: OnLoss, state: &State) -> Result<Action, String> {

@@ -35,18 +35,19 @@ const WIDTH: u16 = 100;
 /// Only this many details before and after the scroll position are formatted. A plan can have 100,000.
 const DETAILS_MARGIN: usize = 200;
 
-struct PlanView<'a> {
-    plan: &'a PlanDialog,
-    state: &'a State,
-    theme: &'a Theme,
-}
-
 pub(crate) fn dialog(plan: &PlanDialog, state: &State, theme: &Theme) -> Dialog {
-    let mut dialog = PlanView { plan, state, theme }.dialog();
+    let review = state.view.dialogs.review.as_ref();
+    let mut dialog = Dialog::new(review.map_or("Plan", |review| &review.text.title), WIDTH);
+    dialog.scroll = plan.scroll;
     if plan.applied {
-        dialog = Dialog::new(dialog.title, WIDTH);
-        dialog.scroll = plan.scroll;
         add_outcome(&mut dialog, plan, state, theme);
+    } else if let Some(review) = review {
+        add_review(&mut dialog, plan, review, theme);
+        let meaning = review.confirmation.meaning.as_deref();
+        match &plan.prompt {
+            Some(prompt) => add_prompt(&mut dialog, prompt, ["Apply", "this plan"], meaning, state, theme),
+            None => add_keys(&mut dialog, plan, review, state, theme),
+        }
     }
     dialog
 }
@@ -89,111 +90,88 @@ fn add_outcome(dialog: &mut Dialog, plan: &PlanDialog, state: &State, theme: &Th
     dialog.keys.extend([KeyHint::new("s", "Save the screen"), CLOSE]);
 }
 
-impl PlanView<'_> {
-    fn dialog(&self) -> Dialog {
-        let Some(review) = &self.state.view.dialogs.review else {
-            return Dialog::new("Plan", WIDTH);
-        };
-        let text = &review.text;
-        let theme = self.theme;
-        let mut dialog = Dialog::new(&text.title, WIDTH);
-        let style = theme.tone(text.risk.tone);
-        let badge = format!(" {} ", text.risk.label);
-        dialog.badge = Some(Span::styled(badge, Theme::badge(style)));
-        dialog.border = (text.risk.tone == Tone::Danger).then_some(style);
-        self.add_body(&mut dialog, review);
-        match &self.plan.prompt {
-            Some(prompt) => {
-                let meaning = review.confirmation.meaning.as_deref();
-                add_prompt(&mut dialog, prompt, ["Apply", "this plan"], meaning, self.state, theme);
-            }
-            None => self.add_keys(&mut dialog, review),
-        }
-        dialog
+fn add_review(dialog: &mut Dialog, plan: &PlanDialog, review: &Review, theme: &Theme) {
+    let text = &review.text;
+    let style = theme.tone(text.risk.tone);
+    dialog.badge = Some(Span::styled(format!(" {} ", text.risk.label), Theme::badge(style)));
+    dialog.border = (text.risk.tone == Tone::Danger).then_some(style);
+    let body = &mut dialog.body;
+    let is_unfolded = review.unfolded != Unfolded::Nothing;
+    let details = if is_unfolded { &review.details[..] } else { &[] };
+    let labels = review.effect().iter().chain(details).map(|line| line.label.len());
+    let label_width = labels.max().unwrap_or(0);
+    for line in review.effect() {
+        add_aligned(body, line, label_width, theme);
     }
-
-    fn add_body(&self, dialog: &mut Dialog, review: &Review) {
-        let text = &review.text;
-        let theme = self.theme;
-        let body = &mut dialog.body;
-        let is_unfolded = review.unfolded != Unfolded::Nothing;
-        let details = if is_unfolded { &review.details[..] } else { &[] };
-        let labels = review.effect().iter().chain(details).map(|line| line.label.len());
-        let label_width = labels.max().unwrap_or(0);
-        for line in review.effect() {
+    let mut lines = review.effect().iter();
+    let last_warning = lines.rposition(|line| matches!(line.tone, Tone::Warn | Tone::Danger));
+    dialog.essential = last_warning.map_or(0, |index| index + 1);
+    for note in &text.notes {
+        let mark = Span::styled("• ", theme.dim);
+        let note = Span::styled(note.text.clone(), theme.tone(note.tone));
+        body.hanging(vec![mark], vec![note]);
+    }
+    if plan.prompt.is_some() && !is_unfolded {
+        return;
+    }
+    body.blank();
+    let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
+    body.hanging(vec![mark], vec![Span::styled(text.fold.clone(), theme.text)]);
+    body.clickable(ClickTarget::Key(KeyCode::Char('d')));
+    if is_unfolded {
+        let skipped = plan.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
+        for line in details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
             add_aligned(body, line, label_width, theme);
         }
-        let mut lines = review.effect().iter();
-        let last_warning = lines.rposition(|line| matches!(line.tone, Tone::Warn | Tone::Danger));
-        dialog.essential = last_warning.map_or(0, |index| index + 1);
-        dialog.scroll = self.plan.scroll;
-        for note in &text.notes {
-            let mark = Span::styled("• ", theme.dim);
-            let note = Span::styled(note.text.clone(), theme.tone(note.tone));
-            body.hanging(vec![mark], vec![note]);
-        }
-        if self.plan.prompt.is_some() && !is_unfolded {
-            return;
-        }
-        body.blank();
-        let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
-        body.hanging(vec![mark], vec![Span::styled(text.fold.clone(), theme.text)]);
-        body.clickable(ClickTarget::Key(KeyCode::Char('d')));
-        if is_unfolded {
-            let skipped = self.plan.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
-            for line in details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
-                add_aligned(body, line, label_width, theme);
-            }
-            dialog.scroll -= skipped;
-        }
+        dialog.scroll -= skipped;
     }
+}
 
-    /// Adds the keys that apply to this plan. `t` switches the throttle of a balance, whether a cleanup also sets its
-    /// limit, or whether a change to the cluster is temporary.
-    fn add_keys(&self, dialog: &mut Dialog, review: &Review) {
-        if let Some(why) = &self.plan.refused {
-            dialog.pinned.text(why, self.theme.warn);
-        }
-        let details = if review.unfolded == Unfolded::Nothing { "Details" } else { "Hide" };
-        let has_records =
-            self.state.plan_loss().is_some_and(|loss| loss.entries.iter().any(|entry| entry.first_offset.is_some()));
-        let proceed = if self.state.session.is_armed() {
-            KeyHint::new("Enter", "Continue")
-        } else {
-            KeyHint::new("w", "Enable changes")
-        };
-        let switch = match self.plan.single_change() {
-            Some(change) if matches!(change.act, AdminAction::Balance(_)) => Some("Throttle"),
-            None if let Some(wanted) = limits::of_plan(self.state) => {
-                Some(if wanted.is_sent { "Only this once" } else { "Also set the limit" })
-            }
-            _ if self.state.shown_change().is_none_or(|change| !self.state.may_last(&change.plan)) => None,
-            _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
-            _ => Some("Lasting"),
-        };
-        let recovery = if review.is_recovery { self.state.world.plan.as_ref() } else { None };
-        let hand_over = recovery.map(|shown| match shown.next_hand_over() {
-            HandOver::None => "Let Kafka repeat recovery",
-            HandOver::Verify => "Let Kafka repeat a part",
-            HandOver::Clean => "Let Kafka skip recovery",
-        });
-        let can_proceed = self.plan.refused.is_none() || review.needs_write_mode;
-        let keys = [
-            can_proceed.then_some(proceed),
-            self.state.view.dialogs.step_after(&self.plan.hash).is_some().then_some(NEXT_STEP),
-            has_records.then_some(KeyHint::new("V", "Records")),
-            Some(KeyHint::new("d", details)),
-            Some(KeyHint::new("c", "Show command")),
-            hand_over.map(|label| KeyHint::new("A", label)),
-            switch.map(|label| KeyHint::new("t", label)),
-            Some(match (&self.state.view.dialogs.origin, can_proceed) {
-                (Some(_), _) => BACK,
-                (None, true) => CANCEL,
-                (None, false) => CLOSE,
-            }),
-        ];
-        dialog.keys = keys.into_iter().flatten().collect();
+/// Adds the keys that apply to this plan. `t` switches the throttle of a balance, whether a cleanup also sets its
+/// limit, or whether a change to the cluster is temporary.
+fn add_keys(dialog: &mut Dialog, plan: &PlanDialog, review: &Review, state: &State, theme: &Theme) {
+    if let Some(why) = &plan.refused {
+        dialog.pinned.text(why, theme.warn);
     }
+    let details = if review.unfolded == Unfolded::Nothing { "Details" } else { "Hide" };
+    let has_records =
+        state.plan_loss().is_some_and(|loss| loss.entries.iter().any(|entry| entry.first_offset.is_some()));
+    let proceed = if state.session.is_armed() {
+        KeyHint::new("Enter", "Continue")
+    } else {
+        KeyHint::new("w", "Enable changes")
+    };
+    let switch = match plan.single_change() {
+        Some(change) if matches!(change.act, AdminAction::Balance(_)) => Some("Throttle"),
+        None if let Some(wanted) = limits::of_plan(state) => {
+            Some(if wanted.is_sent { "Only this once" } else { "Also set the limit" })
+        }
+        _ if state.shown_change().is_none_or(|change| !state.may_last(&change.plan)) => None,
+        _ if state.view.dialogs.is_lasting => Some("Temporary"),
+        _ => Some("Lasting"),
+    };
+    let recovery = if review.is_recovery { state.world.plan.as_ref() } else { None };
+    let hand_over = recovery.map(|shown| match shown.next_hand_over() {
+        HandOver::None => "Let Kafka repeat recovery",
+        HandOver::Verify => "Let Kafka repeat a part",
+        HandOver::Clean => "Let Kafka skip recovery",
+    });
+    let can_proceed = plan.refused.is_none() || review.needs_write_mode;
+    let keys = [
+        can_proceed.then_some(proceed),
+        state.view.dialogs.step_after(&plan.hash).is_some().then_some(NEXT_STEP),
+        has_records.then_some(KeyHint::new("V", "Records")),
+        Some(KeyHint::new("d", details)),
+        Some(KeyHint::new("c", "Show command")),
+        hand_over.map(|label| KeyHint::new("A", label)),
+        switch.map(|label| KeyHint::new("t", label)),
+        Some(match (&state.view.dialogs.origin, can_proceed) {
+            (Some(_), _) => BACK,
+            (None, true) => CANCEL,
+            (None, false) => CLOSE,
+        }),
+    ];
+    dialog.keys = keys.into_iter().flatten().collect();
 }
 
 /// Adds the question whether to do `verb` to `object`. `meaning` explains a phrase that must be typed.

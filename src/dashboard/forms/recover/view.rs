@@ -31,7 +31,8 @@ pub(crate) fn dialog(form: &RecoverForm, state: &State, theme: &Theme, screen: R
     let (text, progress) = match form.step {
         RecoverStage::Choosing(index) => return choice(form, index, theme, screen),
         RecoverStage::Scanning => {
-            ("Waiting for the check to finish. This dialog continues by itself.", scan_progress(state).or(of_request))
+            let of_scan = state.world.running().map(|work| work.progress.bytes());
+            ("Waiting for the check to finish. This dialog continues by itself.", of_scan.or(of_request))
         }
         RecoverStage::Comparing => ("Counting the records that each repair loses.", of_request),
         RecoverStage::Planning => return planning(state, theme, screen),
@@ -43,10 +44,6 @@ pub(crate) fn planning(state: &State, theme: &Theme, screen: Rect) -> Dialog {
     let text = "Reading the files. Nothing is changed yet.";
     let progress = state.view.dialogs.progress;
     waiting("Preparing the plan", text, progress, theme, screen)
-}
-
-fn scan_progress(state: &State) -> Option<(u64, u64)> {
-    Some(state.world.running()?.progress.bytes())
 }
 
 fn waiting(title: &str, text: &str, progress: Option<(u64, u64)>, theme: &Theme, screen: Rect) -> Dialog {

@@ -56,11 +56,11 @@ impl RetentionForm {
 
     /// Returns the action of Enter: a cleanup if the broker is stopped, a change of the topic's config if it is running.
     pub(crate) fn route(&self, state: &State) -> Result<Operation, RetentionObstacle> {
-        let (limits, error) = state.view.segments.what_if.wish();
+        let limits = self.limits();
         let (Some(facts), Some(broker_state)) = (&state.shown().retention, state.world.broker_state()) else {
             return Err(RetentionObstacle::StillReading);
         };
-        if error.is_some() || self.scope_error.is_some() {
+        if self.has_invalid_limit() || self.scope_error.is_some() {
             return Err(RetentionObstacle::InvalidField);
         }
         if limits.is_empty() {

@@ -25,7 +25,6 @@ const UNLIMITED: i64 = -1;
 /// A smaller number without a unit is refused: `7` is far more likely an unfinished `7d` than 7 milliseconds.
 const MIN_BARE_NUMBER: i64 = 1000;
 
-/// A row of the form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FormRow {
     Scope,
@@ -71,7 +70,7 @@ impl CurrentLimit {
 
     /// Proposes the current value in `field`, unless something was typed there.
     fn propose(self, field: &mut TextField, format: fn(i64) -> String) {
-        if field.is_proposed() || field.value().is_empty() {
+        if !field.is_typed() {
             *field = match self {
                 Self::Same(value) => TextField::proposed(format(value)),
                 _ => TextField::default(),
@@ -80,7 +79,6 @@ impl CurrentLimit {
     }
 }
 
-/// The retention form while it is open.
 #[derive(Debug, Clone)]
 pub(crate) struct RetentionForm {
     pub(crate) focus: FormRow,
@@ -186,13 +184,24 @@ impl RetentionForm {
         }
     }
 
-    /// Returns the typed limits. A proposed value is the current setting, so it is not tried.
-    pub(crate) fn typed(&self) -> WhatIfEdit {
-        let typed = |field: &TextField| {
-            let text = field.value().trim();
-            (!field.is_proposed() && !text.is_empty()).then(|| text.to_owned())
-        };
-        WhatIfEdit { ms: typed(&self.time), bytes: typed(&self.size) }
+    pub(crate) fn time_limit(&self) -> Result<Option<i64>, String> {
+        typed_limit(&self.time).map(parse_time_limit).transpose()
+    }
+
+    pub(crate) fn size_limit(&self) -> Result<Option<i64>, String> {
+        typed_limit(&self.size).map(parse_size_limit).transpose()
+    }
+
+    /// Returns the typed limits. An empty or invalid value keeps the current setting.
+    pub(crate) fn limits(&self) -> WhatIf {
+        WhatIf {
+            retention_ms: self.time_limit().unwrap_or_default(),
+            retention_bytes: self.size_limit().unwrap_or_default(),
+        }
+    }
+
+    pub(crate) fn has_invalid_limit(&self) -> bool {
+        self.time_limit().is_err() || self.size_limit().is_err()
     }
 
     /// Checks whether the typed limits apply to `partition`.
@@ -207,7 +216,7 @@ impl RetentionForm {
 
     /// Returns the chosen topics with the typed limits. There are none if the scope is a partition or all topics.
     pub(crate) fn topic_limits(&self) -> Vec<(String, WhatIf)> {
-        let (limits, _) = self.typed().wish();
+        let limits = self.limits();
         let topics = if matches!(self.scope, WhatIfScope::Topic(_)) { self.names() } else { Vec::new() };
         topics.into_iter().map(|topic| (topic, limits)).collect()
     }
@@ -405,32 +414,10 @@ pub(crate) fn scope_name(scope: &WhatIfScope) -> String {
     }
 }
 
-/// The limits that are tried, as they were typed. A limit without text keeps the current setting.
-#[derive(Debug, Clone, Default)]
-pub struct WhatIfEdit {
-    ms: Option<String>,
-    bytes: Option<String>,
-}
-
-impl WhatIfEdit {
-    /// Returns the parsed limits and the first error. An empty or invalid value keeps the current setting.
-    pub(crate) fn wish(&self) -> (WhatIf, Option<String>) {
-        let time = self.time();
-        let size = self.size();
-        let limits = WhatIf {
-            retention_ms: time.clone().unwrap_or_default(),
-            retention_bytes: size.clone().unwrap_or_default(),
-        };
-        (limits, time.err().or(size.err()))
-    }
-
-    pub(crate) fn time(&self) -> Result<Option<i64>, String> {
-        self.ms.as_deref().map(parse_time_limit).transpose()
-    }
-
-    pub(crate) fn size(&self) -> Result<Option<i64>, String> {
-        self.bytes.as_deref().map(parse_size_limit).transpose()
-    }
+/// Returns the text of a limit. A proposed value is the current setting, so it is not tried.
+fn typed_limit(field: &TextField) -> Option<&str> {
+    let text = field.value().trim();
+    (!field.is_proposed() && !text.is_empty()).then_some(text)
 }
 
 /// Parses a retention time into milliseconds. Several parts add up, as in `1d 12h`.

@@ -1,7 +1,7 @@
 //! Opens the retention form and handles its keys.
 
 use super::outcome::RetentionObstacle;
-use super::state::{FormRow, FormStatus, RetentionForm, WhatIfEdit};
+use super::state::{FormRow, FormStatus, RetentionForm};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
@@ -19,7 +19,6 @@ use crate::plan::cleanup::BackupChoice;
 use crate::plan::parse_partition;
 use crate::plan::retention::WhatIfScope;
 use crate::plan::volumes::UsageCause;
-use crate::present::facts::BrokerRunState;
 use crate::terms::TopicPartition;
 
 /// The index of the form's last paragraph, at most.
@@ -52,13 +51,9 @@ pub(crate) fn open_form(state: &mut State, partition: Option<String>, topic: Opt
     if let Some(facts) = &facts {
         form.propose(&facts.host);
     }
-    let view = &mut state.view.segments;
-    view.what_if = form.typed();
-    view.form = Some(form);
-    view.submitted = None;
-    view.touch();
+    state.view.segments.submitted = None;
     state.view.pane = PaneId::Segments;
-    state.view.overlays.push(Overlay::WhatIf);
+    show(state, form);
 }
 
 /// Returns the topic to open the form on: a marked or selected one, or else the one that fills the volume fastest. In
@@ -90,7 +85,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let fastest = fastest.chain(largest).find(|name| !is_internal(name));
     // Only a stopped broker can apply a limit to all topics. Its verdict blames a topic only if the space lasts under an hour.
     let is_urgent = pressure.is_nearly_full() || pressure.is_soon_full();
-    let needs_topic = is_urgent || world.broker_state() != Some(&BrokerRunState::Down);
+    let needs_topic = is_urgent || !world.is_broker_down();
     let growing = pressure.flood().map(|flood| flood.0).or(fastest);
     if needs_topic { growing.map(str::to_owned) } else { None }
 }
@@ -105,7 +100,7 @@ fn partition_named(dir_name: &str, facts: Option<&RetentionFacts>) -> Option<Top
 
 /// Proposes the selected row. A running broker can change only a whole topic, so then it proposes the row's topic.
 fn proposed_scope(state: &State, selected: Option<TopicPartition>, facts: Option<&RetentionFacts>) -> WhatIfScope {
-    let is_running = matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. }));
+    let is_running = state.world.is_broker_running();
     let is_topic_row = state.view.pane == PaneId::Segments
         && facts.is_some_and(|facts| state.view.segments.selected_log(facts).is_none());
     match selected {
@@ -119,7 +114,7 @@ fn proposed_scope(state: &State, selected: Option<TopicPartition>, facts: Option
 pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let facts = state.shown().retention.clone();
     let host = facts.as_ref().map(|facts| &facts.host);
-    let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
+    let is_stopped = state.world.is_broker_down();
     let view = &mut state.view.segments;
     let open_form = if *action == Action::Back { None } else { view.form.as_mut() };
     let Some(form) = open_form else {
@@ -150,7 +145,6 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
         _ => return,
     }
     form.scroll = 0;
-    view.what_if = form.typed();
     view.touch();
 }
 
@@ -194,29 +188,28 @@ pub(crate) fn on_plan_failed(state: &mut State, cause: &str) {
         form.focus = FormRow::Backup;
     }
     form.status = FormStatus::Failed(cause.to_owned());
-    view.form = Some(form);
-    view.touch();
     state.view.notice = None;
-    state.view.overlays.push(Overlay::WhatIf);
+    show(state, form);
 }
 
 /// Opens the submitted form again, with its values.
 pub(crate) fn reopen_form(state: &mut State) {
-    let view = &mut state.view.segments;
-    if let Some(mut form) = view.submitted.take() {
+    if let Some(mut form) = state.view.segments.submitted.take() {
         form.status = FormStatus::Editing;
-        view.form = Some(form);
-        view.touch();
-        state.view.overlays.push(Overlay::WhatIf);
+        show(state, form);
     }
+}
+
+fn show(state: &mut State, form: RetentionForm) {
+    state.view.segments.form = Some(form);
+    state.view.segments.touch();
+    state.view.overlays.push(Overlay::WhatIf);
 }
 
 /// Forgets the form and its limits.
 fn discard(state: &mut State) -> Option<RetentionForm> {
-    let view = &mut state.view.segments;
-    view.what_if = WhatIfEdit::default();
-    view.touch();
-    view.form.take()
+    state.view.segments.touch();
+    state.view.segments.form.take()
 }
 
 /// Forgets the form, and returns to the pane from which it was opened.

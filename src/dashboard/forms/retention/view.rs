@@ -17,7 +17,6 @@ use crate::dashboard::kit::view::{
 use crate::dashboard::state::State;
 use crate::plan::retention::WhatIfScope;
 use crate::present::cleanup::backup::BackupField;
-use crate::present::facts::BrokerRunState;
 use crate::present::retention::settings::{size_limit_text, time_limit_text};
 use crate::present::text;
 
@@ -29,14 +28,13 @@ const SPACIOUS: u16 = 24;
 /// From this age on, in ms, the preview says how old its segments are.
 const OLD_MS: i64 = 15_000;
 
-/// Draws the form over `screen`.
 pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffer) {
     let Some(form) = &state.view.segments.form else {
         return;
     };
     let mut dialog = Dialog::new("Retention", screen.width);
     dialog.anchor = DialogPlacement::Bottom;
-    if state.world.broker_state() == Some(&BrokerRunState::Down) {
+    if state.world.is_broker_down() {
         let text = if form.pending_limits().is_empty() || !is_sent_by_default(state) {
             "Stopped broker: deletes once, changes no setting"
         } else {
@@ -100,7 +98,6 @@ impl FormView<'_> {
     fn add_fields(&self, body: &mut Prose) {
         let form = self.form;
         let theme = self.theme;
-        let typed = &self.state.view.segments.what_if;
         let partitions = text::plural(form.impact.partitions, "partition", "partitions");
         let scope = match (&form.scope_error, &form.scope) {
             (Some(hint), _) if form.is_choosing() => Span::styled(hint.clone(), theme.text),
@@ -112,9 +109,9 @@ impl FormView<'_> {
         if form.is_choosing() {
             add_choice(body, &form.choice, cells(2 + LABEL_WIDTH), theme);
         }
-        let time = self.note(&typed.time(), &form.time, form.current_time, time_limit_text);
+        let time = self.note(&form.time_limit(), &form.time, form.current_time, time_limit_text);
         self.add_field(body, FormRow::Time, &form.time, time);
-        let size = self.note(&typed.size(), &form.size, form.current_size, size_limit_text);
+        let size = self.note(&form.size_limit(), &form.size, form.current_size, size_limit_text);
         // The field has the exact value, and the pane a rounded one.
         let size = match form.current_size {
             CurrentLimit::Same(limit @ 1024..) if form.size.is_proposed() && limit % 1024 != 0 => {
@@ -123,7 +120,7 @@ impl FormView<'_> {
             _ => size,
         };
         self.add_field(body, FormRow::Size, &form.size, size);
-        if self.state.world.broker_state() == Some(&BrokerRunState::Down) {
+        if self.state.world.is_broker_down() {
             let room = form.backup_room(self.state.view.segments.backup_place.as_ref());
             let BackupField { value, note, tone } = BackupField::of(form.copies, room);
             let note = match form.focus {
@@ -187,11 +184,8 @@ impl FormView<'_> {
         let name = if is_preview { "Would delete" } else { "Expired now" };
         let label = |name| vec![Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.title)];
         let style = if impact.additional.segments > 0 { theme.danger } else { theme.title };
-        let amount = match self.state.world.broker_state() {
-            Some(BrokerRunState::Running { .. }) => outcome::local_amount(impact.deleted),
-            _ => outcome::amount(impact.deleted),
-        };
-        let mut amount = vec![Span::styled(amount, style)];
+        let describe = if self.state.world.is_broker_running() { outcome::local_amount } else { outcome::amount };
+        let mut amount = vec![Span::styled(describe(impact.deleted), style)];
         if self.state.now.0.saturating_sub(facts.at.0) >= OLD_MS {
             let age = text::age(facts.at, self.state.now);
             amount.push(Span::styled(format!(" (read {age})"), theme.warn));

@@ -101,6 +101,13 @@ impl PaneFrame {
     }
 }
 
+/// Divides `area` into two frames that share a border. The upper one is `height` lines high.
+pub(crate) fn split_frames(area: Rect, height: u16) -> [Rect; 2] {
+    let height = height.min(area.height);
+    let shared = height.saturating_sub(1);
+    [Rect { height, ..area }, Rect { y: area.y + shared, height: area.height - shared, ..area }]
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

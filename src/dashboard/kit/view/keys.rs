@@ -4,6 +4,7 @@ use crossterm::event::KeyCode;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
+use super::prose::flow;
 use super::canvas::cells;
 use super::drawn::{ClickTarget, clickable};
 use super::theme::Theme;
@@ -12,19 +13,11 @@ const GAP: &str = "  ";
 
 /// Lays out `hints` in as many lines of `width` cells as they need. A hint is never split.
 pub(crate) fn key_lines(hints: &[KeyHint], width: u16, theme: &Theme) -> Vec<Line<'static>> {
-    let mut lines: Vec<Line<'static>> = Vec::new();
-    for hint in hints {
+    let entry = |hint: &KeyHint| {
         let key = Span::styled(hint.key, theme.key.patch(theme.title));
-        let label = Span::styled(format!(" {}", hint.label), theme.text);
-        let needed = GAP.len() + key.width() + label.width();
-        match lines.last_mut() {
-            Some(line) if line.width() + needed <= usize::from(width) => {
-                line.extend([Span::raw(GAP), key, label]);
-            }
-            _ => lines.push(Line::from(vec![key, label])),
-        }
-    }
-    lines
+        Line::from(vec![key, Span::styled(format!(" {}", hint.label), theme.text)])
+    };
+    flow(hints.iter().map(entry), GAP, width)
 }
 
 /// Makes each hint of one of [`key_lines`] clickable. Of several keys, a click on the label presses the last.

@@ -17,9 +17,9 @@ pub(crate) use dialog::{
     BACK, CANCEL, CHOICE_KEYS, CHOOSE, CLOSE, Dialog, DialogPlacement, add_aligned, add_choice, add_labelled,
     field_spans, fit, input_spans, row_mark,
 };
-pub(crate) use frame::PaneFrame;
+pub(crate) use frame::{PaneFrame, split_frames};
 pub(crate) use keys::{KeyHint, NEXT_STEP, clickable_keys, key_lines, with_keys};
-pub(crate) use prose::Prose;
-pub(crate) use table::{Cell, Column, DataTable, Rows, SortOrder, TableRow};
+pub(crate) use prose::{Prose, flow};
+pub(crate) use table::{Cell, Column, DataTable, Rows, TableRow, rows_of};
 
 pub use theme::Theme;

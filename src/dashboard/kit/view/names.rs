@@ -30,7 +30,6 @@ const SHORT_NAME: usize = 24;
 /// A name within a longer text is not shortened below this width.
 const MIN_WIDTH: u16 = 12;
 
-/// The topics of a host.
 #[derive(Default)]
 struct Names {
     /// Both lists are sorted.

@@ -114,6 +114,21 @@ impl Prose {
     }
 }
 
+/// Joins `entries` with `gap` into as many lines of `width` cells as they need. An entry is never split.
+pub(crate) fn flow(entries: impl Iterator<Item = Line<'static>>, gap: &'static str, width: u16) -> Vec<Line<'static>> {
+    let mut lines: Vec<Line<'static>> = Vec::new();
+    for entry in entries {
+        match lines.last_mut() {
+            Some(line) if line.width() + gap.len() + entry.width() <= usize::from(width) => {
+                line.push_span(gap);
+                line.extend(entry.spans);
+            }
+            _ => lines.push(entry),
+        }
+    }
+    lines
+}
+
 type Glyph = (char, Style);
 
 impl ProseParagraph {

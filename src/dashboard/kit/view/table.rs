@@ -16,19 +16,13 @@ use super::canvas::{cells, cut, put, width};
 use super::drawn::{self, ClickTarget, DrawnTable, Resort, clickable};
 use super::names;
 use super::theme::Theme;
-use crate::dashboard::kit::{cursor, natural};
+use crate::dashboard::kit::{cursor, natural, SortOrder};
 use crate::terms::Order;
 
 /// The spaces between two columns.
 const GAP: u16 = 2;
 /// A name column is shortened to this before an optional column is dropped.
 const MIN_NAME_WIDTH: u16 = 30;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SortOrder {
-    Ascending,
-    Descending,
-}
 
 /// A column that can be sorted by: its index, and whether it holds quantities.
 type SortColumn = (usize, bool);
@@ -150,6 +144,7 @@ impl<'a> Cell<'a> {
 }
 
 /// One row: a cell for each column, dropped columns included.
+#[derive(Default)]
 pub(crate) struct TableRow<'a> {
     cells: Vec<Cell<'a>>,
     is_marked: bool,
@@ -159,11 +154,11 @@ pub(crate) struct TableRow<'a> {
 
 impl<'a> TableRow<'a> {
     pub(crate) fn new(cells: Vec<Cell<'a>>) -> Self {
-        Self { cells, is_marked: false, banner: None }
+        Self { cells, ..Self::default() }
     }
 
     pub(crate) fn banner(text: Span<'static>) -> Self {
-        Self { banner: Some(text), ..Self::new(Vec::new()) }
+        Self { banner: Some(text), ..Self::default() }
     }
 
     /// Returns the texts in the columns of names. A table without one has its names in the first column.
@@ -214,6 +209,16 @@ pub(crate) struct Rows<'a, F> {
     pub(crate) cursor: Option<usize>,
     /// Formats the row of an index.
     pub(crate) row: F,
+}
+
+/// Returns one row for each of `items`.
+pub(crate) fn rows_of<'a, 't, T>(
+    columns: &'t [Column],
+    items: &'t [T],
+    cursor: Option<usize>,
+    row: impl Fn(&'t T) -> TableRow<'a>,
+) -> Rows<'t, impl Fn(usize) -> TableRow<'a>> {
+    Rows { columns, len: items.len(), cursor, row: move |index: usize| items.get(index).map_or_default(&row) }
 }
 
 /// The scroll position of a table. It lives as long as its pane.

@@ -44,7 +44,6 @@ pub struct Theme {
     pub bar: Style,
     /// The empty part of a bar.
     pub bar_rest: Style,
-    /// The pane in front.
     pub tab: Style,
     /// The title line while write mode is enabled.
     pub armed: Style,
@@ -109,7 +108,6 @@ impl Theme {
         })
     }
 
-    /// Returns the style of a table's column titles.
     pub(crate) fn heading(&self) -> Style {
         self.dim.patch(self.title)
     }
@@ -144,7 +142,6 @@ impl Theme {
         }
     }
 
-    /// Returns the style of a plan's line.
     pub(crate) fn tone(&self, tone: Tone) -> Style {
         match tone {
             Tone::Plain => self.text,

@@ -7,7 +7,6 @@ use crate::dashboard::state::State;
 use crate::observe::cluster::BrokerVolume;
 use crate::present::volumes::state_label;
 
-/// Returns whether the table is on screen.
 pub(crate) fn is_in_front(state: &State) -> bool {
     state.view.pane == PaneId::Volumes && state.view.cluster_volumes.is_some()
 }

@@ -7,9 +7,7 @@ use ratatui::text::Span;
 
 use super::rows::rows;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, stacked_bar,
-};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, stacked_bar, rows_of};
 use crate::dashboard::panes::volumes::view::parts::usage_style;
 use crate::dashboard::screen::keymap;
 use crate::dashboard::screen::keymap::{Binding, QUERY_BROKERS, act, binding};
@@ -21,14 +19,12 @@ use crate::present::text;
 use crate::present::volumes::{CAVEAT, TITLES, cells};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 
-/// Keys of the whole cluster's log dirs.
 pub(crate) static CLUSTER_VOLUMES: [Binding; 3] = [
     binding(&[KeyCode::Char('v')], "v", "Show this host's volumes", act(Action::ClusterVolumes)),
     binding(&[KeyCode::Char('/')], "/", "Filter by dir, state or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
     QUERY_BROKERS,
 ];
 
-/// The log dirs of the whole cluster.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterVolumesPane {
     table: DataTable,
@@ -53,12 +49,8 @@ impl Pane for ClusterVolumesPane {
         let heights = [Constraint::Fill(1), Constraint::Length(notes.height(inner.width))];
         let [table, below] = Layout::vertical(heights).areas(inner);
         notes.render(below, buf);
-        let rows = Rows {
-            columns: &columns(),
-            len: rows.len(),
-            cursor: Some(cursor),
-            row: |at: usize| TableRow::new(rows.get(at).map_or_else(Vec::new, |volume| row(volume, theme))),
-        };
+        let columns = columns();
+        let rows = rows_of(&columns, &rows, Some(cursor), |volume| TableRow::new(row(volume, theme)));
         self.table.render(&rows, theme, table, buf);
     }
 

@@ -4,7 +4,6 @@ pub(crate) mod view;
 
 use crate::dashboard::action::PaneId;
 use crate::dashboard::state::State;
-use crate::present::facts::BrokerRunState;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ControllerPage {
@@ -20,8 +19,7 @@ impl ControllerPage {
             return None;
         }
         // Recovery has the findings of a stopped controller, its startup, and the progress of a scan or a job.
-        let is_running = matches!(world.broker_state(), Some(BrokerRunState::Running { .. }));
-        let is_serving = is_running && world.is_starting().is_none() && world.running().is_none();
+        let is_serving = world.is_broker_running() && world.is_starting().is_none() && world.running().is_none();
         match pane {
             PaneId::Recovery if is_serving => Some(Self::Quorum),
             PaneId::Segments => Some(Self::MetadataLog),

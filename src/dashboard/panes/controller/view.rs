@@ -59,7 +59,7 @@ impl Summary for ControllerPage {
     }
 
     fn height(&self, state: &State, width: u16) -> Height {
-        let theme = Theme::built_in(false);
+        let theme = Theme::default();
         let Some(sample) = sample(state) else {
             return Height::new(1, 1);
         };
@@ -74,15 +74,11 @@ impl Summary for ControllerPage {
         }
     }
 
-    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         match (self, sample(state)) {
-            (_, None) => {
-                Prose::default().text("Reading the metadata log.", theme.busy).render(area, buf);
-            }
+            (_, None) => _ = Prose::default().text("Reading the metadata log.", theme.busy).render(area, buf),
             (Self::Quorum, Some(sample)) => render_quorum(sample, theme, area, buf),
-            (Self::MetadataLog, Some(sample)) => {
-                log_text(sample, theme).render(area, buf);
-            }
+            (Self::MetadataLog, Some(sample)) => _ = log_text(sample, theme).render(area, buf),
         }
     }
 }

@@ -25,9 +25,10 @@ pub(crate) struct ShownLog {
 }
 
 /// Which entries are listed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum KafkaLogScope {
     /// The warnings and errors, with one row for all entries of a pattern.
+    #[default]
     Problems,
     All,
 }
@@ -41,8 +42,7 @@ pub(crate) struct EntryRow {
     pub(crate) since: Option<LineTime>,
 }
 
-/// The open page.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct KafkaLogView {
     /// The pane to which Esc returns.
     pub(crate) origin: PaneId,
@@ -52,47 +52,17 @@ pub(crate) struct KafkaLogView {
     pub(crate) held_read: Option<LogRead>,
     /// The first line on screen of the selected entry, while that is unfolded.
     pub(crate) unfolded: Option<usize>,
-    scope: KafkaLogScope,
-    filter: Filter,
-    rows: Vec<EntryRow>,
+    pub(super) scope: KafkaLogScope,
+    pub(crate) filter: Filter,
+    pub(super) rows: Vec<EntryRow>,
     /// Without a selected entry, the cursor follows the end of the log.
-    selected: Option<Arc<LogEntry>>,
-    cursor: usize,
+    pub(super) selected: Option<Arc<LogEntry>>,
+    pub(super) cursor: usize,
 }
 
 impl KafkaLogView {
-    pub(crate) fn new(origin: PaneId) -> Self {
-        Self {
-            origin,
-            read: None,
-            held_read: None,
-            unfolded: None,
-            scope: KafkaLogScope::Problems,
-            filter: Filter::default(),
-            rows: Vec::new(),
-            selected: None,
-            cursor: 0,
-        }
-    }
-
     pub(crate) fn log(&self) -> Option<&ShownLog> {
         self.read.as_ref()?.as_deref().ok()
-    }
-
-    pub(crate) fn rows(&self) -> &[EntryRow] {
-        &self.rows
-    }
-
-    pub(crate) fn cursor(&self) -> usize {
-        self.cursor
-    }
-
-    pub(crate) fn scope(&self) -> KafkaLogScope {
-        self.scope
-    }
-
-    pub(crate) fn filter(&self) -> &Filter {
-        &self.filter
     }
 
     pub(crate) fn is_following(&self) -> bool {

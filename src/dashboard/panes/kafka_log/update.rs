@@ -15,7 +15,7 @@ pub(crate) fn open(state: &mut State, effects: &mut Effects) {
     if state.view.pane == PaneId::KafkaLog {
         return open_cause(state);
     }
-    let mut page = KafkaLogView::new(state.view.pane);
+    let mut page = KafkaLogView { origin: state.view.pane, ..KafkaLogView::default() };
     if !state.world.logs.has_check() {
         page.set_read(Err("A recording does not hold Kafka's log.".to_owned()));
     } else if state.world.choices.is_empty() && state.world.broker.is_none() {
@@ -75,15 +75,10 @@ pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
         (Action::Last, None) => page.move_by(isize::MAX),
         (Action::Enter | Action::Choose('d'), _) | (Action::Back, Some(_)) => page.toggle_fold(),
         (Action::Choose(SCOPE_KEY), _) => page.toggle_scope(),
-        (Action::Back, None) => {
-            if page.filter().is_active() {
-                page.set_filter(Filter::default());
-            } else {
-                state.view.pane = page.origin;
-            }
-        }
+        (Action::Back, None) if page.filter.is_active() => page.set_filter(Filter::default()),
+        (Action::Back, None) => state.view.pane = page.origin,
         // The entries are always in the order of the log.
-        (Action::SortBeside(_) | Action::SortBy { .. } | Action::TurnOrder | Action::ToggleMark, _) => {}
+        (Action::SortBeside(_) | Action::SortBy(_) | Action::TurnOrder | Action::ToggleMark, _) => {}
         _ => return false,
     }
     true

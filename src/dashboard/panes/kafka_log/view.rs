@@ -23,11 +23,8 @@ use super::update::SCOPE_KEY;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::put;
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, cells, with_keys,
-};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, with_keys, split_frames, rows_of};
 use crate::dashboard::panes::recovery::view::notes::Viewport;
-use crate::dashboard::panes::replicas::view::notes::split_frames;
 use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
@@ -70,11 +67,11 @@ impl Pane for KafkaLogPane {
             text.render(frame.render(theme, area, buf), buf);
             return;
         };
-        let frame = frame.inside(scope_text(page.scope())).headline(headline(page, theme));
+        let frame = frame.inside(scope_text(page.scope)).headline(headline(page, theme));
         if let Some(entry) = page.current_entry() {
             let [low, high] = if page.unfolded.is_some() { CONTEXT_LINES } else { DETAIL_LINES };
             let lines = if area.height < TALL { low } else { high };
-            let needed = cells(page.rows().len()).saturating_add(1);
+            let needed = cells(page.rows.len()).saturating_add(1);
             let list_lines = if page.unfolded.is_some() { lines } else { area.height.saturating_sub(lines + 3) };
             let [upper, lower] = split_frames(area, list_lines.min(needed) + 2);
             self.render_rows(page, log, theme, frame.render(theme, upper, buf), buf);
@@ -104,7 +101,7 @@ impl Pane for KafkaLogPane {
         let Some(page) = state.view.kafka_log.as_ref().filter(|page| page.log().is_some()) else {
             return vec![KeyHint::new("Esc", "Back")];
         };
-        let scope = KeyHint::new("v", if page.scope() == KafkaLogScope::All { "Warnings" } else { "All lines" });
+        let scope = KeyHint::new("v", if page.scope == KafkaLogScope::All { "Warnings" } else { "All lines" });
         if page.unfolded.is_some() {
             return vec![KeyHint::new("Esc", "Fold"), KeyHint::new("↑↓", "Scroll"), scope];
         }
@@ -117,17 +114,14 @@ impl Pane for KafkaLogPane {
 
 impl KafkaLogPane {
     fn render_rows(&mut self, page: &KafkaLogView, log: &ShownLog, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let rows = page.rows();
+        let rows = &page.rows;
         let newest_day = log.entries.all.iter().rev().find_map(|entry| entry.time).map(day);
         let has_dates = rows.iter().find_map(|row| row.entry.time).map(day) != newest_day;
-        let has_counts = page.scope() == KafkaLogScope::Problems;
+        let has_counts = page.scope == KafkaLogScope::Problems;
         let mut columns = vec![Column::text("TIME").sorted(None), Column::text("LEVEL")];
         columns.extend(has_counts.then(|| Column::number("COUNT")));
         columns.push(Column::flexible("  MESSAGE", 12, u16::MAX));
-        let row = |index: usize| {
-            let Some(EntryRow { entry, count: repeats, .. }) = rows.get(index) else {
-                return TableRow::new(Vec::new());
-            };
+        let content = rows_of(&columns, rows, Some(page.cursor), |EntryRow { entry, count: repeats, .. }| {
             let time = entry.time.map_or_default(|time| time.to_string());
             let time = time.get(if has_dates { 5..19 } else { 11..19 }).unwrap_or_default();
             let level = entry.level.map_or_default(LogLevel::name);
@@ -135,8 +129,7 @@ impl KafkaLogPane {
             cells.extend(has_counts.then(|| Cell::text(count(*repeats), theme.text)));
             cells.push(Cell::text(row_text(entry), theme.text));
             TableRow::new(cells).marked(Some(entry.id) == log.entries.cause)
-        };
-        let content = Rows { columns: &columns, len: rows.len(), cursor: Some(page.cursor()), row };
+        });
         self.table.render(&content, theme, area, buf);
     }
 
@@ -155,7 +148,7 @@ impl KafkaLogPane {
             if let Some(exception) = &entry.exception {
                 text.text(exception, level_style(entry, theme));
             }
-            return render_folded(&text, page.rows().get(page.cursor()), theme, inner, buf);
+            return render_folded(&text, page.rows.get(page.cursor), theme, inner, buf);
         };
         // The innermost exception is at the end of a long stack trace.
         if let Some(exception) = entry.exception.as_ref().filter(|exception| entry.folded.first() != Some(*exception)) {
@@ -223,8 +216,8 @@ fn scope_text(scope: KafkaLogScope) -> &'static str {
 }
 
 fn headline(page: &KafkaLogView, theme: &Theme) -> Option<Span<'static>> {
-    if page.filter().is_active() {
-        return Some(Span::styled(format!("/{}", page.filter().text()), theme.warn));
+    if page.filter.is_active() {
+        return Some(Span::styled(format!("/{}", page.filter.text()), theme.warn));
     }
     page.is_following().then(|| Span::styled("following", theme.text))
 }
@@ -237,9 +230,9 @@ fn empty_text(page: &KafkaLogView, log: &ShownLog, theme: &Theme) -> Prose {
         format!("The journal has no lines of this unit that this user may read. {}", rights::access_advice())
     } else if all.is_empty() {
         "The log is empty.".to_owned()
-    } else if page.filter().is_active() && page.scope() == KafkaLogScope::All {
+    } else if page.filter.is_active() && page.scope == KafkaLogScope::All {
         "No line matches the filter. Press Esc to clear it.".to_owned()
-    } else if page.filter().is_active() {
+    } else if page.filter.is_active() {
         format!("No warning or error matches the filter. {show_all}")
     } else if all.iter().all(|entry| entry.level.is_none()) {
         format!("krescue finds no log levels in this log. {show_all}")

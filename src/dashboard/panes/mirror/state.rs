@@ -5,13 +5,12 @@
 
 use std::cmp::Ordering;
 
-use crate::dashboard::kit::{Direction, Filter, column_named, cursor, natural, sort_beside};
+use crate::dashboard::kit::{Filter, column_named, cursor, natural, SortKey, Sort};
 use crate::mirror::{FailoverPosition, FlowName, FlowState, Lint, PartitionLag};
 use crate::present::explain;
 use crate::present::mirror::{FailoverLoss, FlowFigures, MirrorFlow, MirrorRead, MirrorState};
 use crate::terms::Order;
 
-/// The identity of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MirrorRow {
     Flow(FlowName),
@@ -23,10 +22,8 @@ pub(crate) enum MirrorRow {
     Group(String, String, i32),
 }
 
-/// A column of one of the tables.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MirrorColumn {
-    #[default]
     Flow,
     /// Whether the flow runs.
     State,
@@ -65,27 +62,8 @@ pub enum MirrorColumn {
     Note,
 }
 
-impl MirrorColumn {
-    pub(crate) const FLOWS: [Self; 8] = [
-        Self::Flow,
-        Self::State,
-        Self::Behind,
-        Self::LastSync,
-        Self::Checkpoint,
-        Self::Heartbeat,
-        Self::Tasks,
-        Self::Topics,
-    ];
-    pub const PARTITIONS: [Self; 6] =
-        [Self::Partition, Self::Behind, Self::CopiedTo, Self::SourceEnd, Self::Headroom, Self::NewestCopied];
-    /// The columns that only groups have.
-    pub(crate) const GROUPS: [Self; 6] =
-        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Note];
-    /// All columns of groups.
-    pub(crate) const GROUPS_WITH_LOSS: [Self; 7] =
-        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Behind, Self::Note];
-
-    pub(crate) fn title(self) -> &'static str {
+impl SortKey for MirrorColumn {
+    fn title(self) -> &'static str {
         match self {
             Self::Flow => "FLOW",
             Self::State => "STATE",
@@ -109,21 +87,35 @@ impl MirrorColumn {
         }
     }
 
-    /// Returns whether the column sorts in descending order by default, so that problems come first.
-    pub(crate) fn descends(self) -> bool {
+    fn descends(self) -> bool {
         matches!(self, Self::Topics | Self::Behind | Self::Again | Self::Note)
     }
+}
+
+impl MirrorColumn {
+    pub(crate) const FLOWS: [Self; 8] = [
+        Self::Flow,
+        Self::State,
+        Self::Behind,
+        Self::LastSync,
+        Self::Checkpoint,
+        Self::Heartbeat,
+        Self::Tasks,
+        Self::Topics,
+    ];
+    pub const PARTITIONS: [Self; 6] =
+        [Self::Partition, Self::Behind, Self::CopiedTo, Self::SourceEnd, Self::Headroom, Self::NewestCopied];
+    /// The columns that only groups have.
+    pub(crate) const GROUPS: [Self; 6] =
+        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Note];
+    /// All columns of groups.
+    pub(crate) const GROUPS_WITH_LOSS: [Self; 7] =
+        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Behind, Self::Note];
 
     /// Returns the column of `page` whose name starts with `name`, ignoring case. The first page also lists groups.
     pub fn parse(page: &MirrorPage, name: &str) -> Option<Self> {
         let groups = if *page == MirrorPage::Flows { Self::GROUPS.as_slice() } else { &[] };
-        let columns = page.columns().iter().chain(groups).copied();
-        column_named(columns, name, Self::command_name)
-    }
-
-    /// Returns the name of the column as it is typed.
-    pub(crate) fn command_name(self) -> String {
-        self.title().to_ascii_lowercase().replace(' ', "-")
+        column_named(page.columns().iter().chain(groups), name)
     }
 
     fn compare_flows(self, a: &MirrorFlow, b: &MirrorFlow) -> Ordering {
@@ -170,13 +162,6 @@ impl MirrorColumn {
             _ => natural(&a.group, &b.group),
         }
     }
-}
-
-/// The order of a table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MirrorSort {
-    pub column: MirrorColumn,
-    pub direction: Direction,
 }
 
 /// A row by its indexes in the [`MirrorState`]. Where there are two, the first is that of the flow.
@@ -269,7 +254,6 @@ impl MirrorSection {
     }
 }
 
-/// What the Mirror pane shows.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum MirrorPage {
     /// The flows, the consumer groups of all flows, and the findings.
@@ -295,7 +279,6 @@ impl MirrorPage {
         self.section().columns()
     }
 
-    /// Returns the flow that is open.
     pub(crate) fn flow(&self) -> Option<&FlowName> {
         match self {
             Self::Flows => None,
@@ -329,7 +312,6 @@ impl MirrorPage {
     }
 }
 
-/// The view of the Mirror pane.
 #[derive(Debug, Clone, PartialEq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct MirrorView {
@@ -340,7 +322,7 @@ pub struct MirrorView {
     /// The flow whose offset files were written last.
     pub(crate) exported: Option<FlowName>,
     /// The orders that the user chose for flows, partitions and groups.
-    sorts: [Option<MirrorSort>; 3],
+    sorts: [Option<Sort<MirrorColumn>>; 3],
     selected: Option<MirrorRow>,
     /// The flow of the selected row. Two flows may have a group and a partition of the same names.
     selected_flow: Option<FlowName>,
@@ -361,7 +343,6 @@ impl MirrorView {
         self.is_fresh = false;
     }
 
-    /// Returns the row under the cursor.
     pub(crate) fn selected(&self) -> Option<&MirrorRow> {
         self.selected.as_ref()
     }
@@ -389,24 +370,21 @@ impl MirrorView {
     }
 
     /// Returns the order of the table that has the cursor.
-    pub fn sort(&self) -> MirrorSort {
+    pub fn sort(&self) -> Sort<MirrorColumn> {
         self.sort_of(self.section())
     }
 
     /// Returns the order of a table. By default, the partitions and groups that lose the most come first.
-    pub(crate) fn sort_of(&self, section: MirrorSection) -> MirrorSort {
+    pub(crate) fn sort_of(&self, section: MirrorSection) -> Sort<MirrorColumn> {
         let chosen = self.sorts.get(section.sort_slot()).copied().flatten();
-        chosen.unwrap_or(MirrorSort {
-            column: match section {
-                MirrorSection::Flows | MirrorSection::Findings => MirrorColumn::Flow,
-                MirrorSection::Partitions | MirrorSection::Groups => MirrorColumn::Behind,
-            },
-            direction: Direction::Natural,
+        chosen.unwrap_or(match section {
+            MirrorSection::Flows | MirrorSection::Findings => Sort::by(MirrorColumn::Flow),
+            MirrorSection::Partitions | MirrorSection::Groups => Sort::by(MirrorColumn::Behind),
         })
     }
 
     /// Sorts the table that has the column. A column that the page lacks changes nothing.
-    pub fn sort_by(&mut self, sort: MirrorSort) {
+    pub fn sort_by(&mut self, sort: Sort<MirrorColumn>) {
         let groups = (self.page == MirrorPage::Flows).then_some(MirrorSection::Groups);
         let mut sections = [self.section(), self.page.section()].into_iter().chain(groups);
         if let Some(section) = sections.find(|section| section.columns().contains(&sort.column))
@@ -419,15 +397,7 @@ impl MirrorView {
 
     /// Sorts by the column `step` places to the right, and wraps around.
     pub(crate) fn sort_beside(&mut self, step: isize) {
-        let (column, direction) = sort_beside(self.section().columns(), self.sort().column, step);
-        self.sort_by(MirrorSort { column, direction });
-    }
-
-    /// Reverses the order.
-    pub(crate) fn turn(&mut self) {
-        let sort = self.sort();
-        let direction = sort.direction.turned();
-        self.sort_by(MirrorSort { direction, ..sort });
+        self.sort_by(self.sort().beside(self.section().columns(), step));
     }
 
     /// Rebuilds the figures and the order if they are stale. The cursor stays on its row while that is shown.
@@ -457,7 +427,7 @@ impl MirrorView {
 
     /// Compares two rows of one table. Findings keep their order, which is worst first.
     fn compare(&self, world: &MirrorState, a: MirrorItem, b: MirrorItem) -> Ordering {
-        let MirrorSort { column, direction } = self.sort_of(a.section());
+        let Sort { column, direction } = self.sort_of(a.section());
         let loss = |of: usize, index: usize| Some(self.figures.get(of)?.groups.get(index)?.rank());
         let order = || {
             let flow_a = a.flow(world)?;

@@ -21,7 +21,6 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Takes the result of a read.
 pub(crate) fn on_read(state: &mut State, read: MirrorRead) {
     state.view.mirror.reading = false;
     state.world.mirror = Some(read);
@@ -64,11 +63,7 @@ pub(crate) fn show_checklist(state: &mut State, request: &ChecklistRequest, line
         state.view.hint = None;
     }
     if state.view.pane == PaneId::Mirror && state.view.overlays.is_empty() {
-        state.view.overlays.push(Overlay::Lines {
-            title: format!("Checklist: fail over to {}", flow.target),
-            lines,
-            scroll: 0,
-        });
+        state.view.overlays.push(Overlay::lines(&format!("Checklist: fail over to {}", flow.target), lines));
     }
 }
 

@@ -15,12 +15,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect, Spacing};
 use ratatui::text::Span;
 
+use crate::dashboard::kit::SortKey;
 use super::state::{MirrorColumn, MirrorItem, MirrorPage, MirrorSection, MirrorView, title};
 use super::text::{self, loss_label, place, severity_label};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Rows, TableRow, Theme, cells, gauge};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, TableRow, Theme, cells, gauge, split_frames, rows_of};
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
-use crate::dashboard::panes::replicas::view::notes::{self, sort_order};
+use crate::dashboard::panes::replicas::view::notes;
 use crate::dashboard::screen::keymap::{self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
@@ -68,7 +69,6 @@ static KEYS: [Binding; 12] = [
     binding(&[KeyCode::Char('r')], "r", "Read the topics of MirrorMaker 2 again", act(Action::Refresh)),
 ];
 
-/// The Mirror pane.
 #[derive(Debug, Default)]
 pub(crate) struct MirrorPane {
     flows: DataTable,
@@ -98,7 +98,7 @@ impl Pane for MirrorPane {
         };
         let text_height = notes::prose(&details, theme).height(PaneFrame::inner_width(area.width));
         let below = text_height.max(MIN_TEXT_HEIGHT).saturating_add(1);
-        let [upper, lower] = notes::split_frames(area, area.height.saturating_sub(below).max(min_height));
+        let [upper, lower] = split_frames(area, area.height.saturating_sub(below).max(min_height));
         if view.page == MirrorPage::Flows {
             self.render_first_page(tables, frame, upper, buf);
         } else {
@@ -198,13 +198,13 @@ impl MirrorPane {
         let MirrorTables { theme, view, .. } = tables;
         let height = |section| cells(view.rows(section).0.len()).saturating_add(TABLE_MARGINS);
         let flows_height = height(MirrorSection::Flows).min((area.height / 3).max(TABLE_MARGINS + 2));
-        let [top, rest] = notes::split_frames(area, flows_height);
+        let [top, rest] = split_frames(area, flows_height);
         let [groups, findings] = if rest.width >= SIDE_BY_SIDE {
             let widths = [Constraint::Fill(3), Constraint::Fill(2)];
             Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(rest)
         } else if rest.height >= STACKED {
             let findings = height(MirrorSection::Findings).min(rest.height * 2 / 5);
-            notes::split_frames(rest, height(MirrorSection::Groups).min(rest.height - findings + 1))
+            split_frames(rest, height(MirrorSection::Groups).min(rest.height - findings + 1))
         } else if view.section() == MirrorSection::Findings {
             [Rect::ZERO, rest]
         } else {
@@ -214,7 +214,7 @@ impl MirrorPane {
         let worst = tables.worst_partitions();
         let spare = findings.height.saturating_sub(height(MirrorSection::Findings).min(findings.height / 2));
         let [findings, lag] = if rest.width >= SIDE_BY_SIDE && !worst.is_empty() && spare > TABLE_MARGINS {
-            notes::split_frames(findings, findings.height - spare + 1)
+            split_frames(findings, findings.height - spare + 1)
         } else {
             [findings, Rect::ZERO]
         };
@@ -238,7 +238,6 @@ impl MirrorPane {
     }
 }
 
-/// Draws the tables of one read.
 #[derive(Clone, Copy)]
 struct MirrorTables<'a> {
     theme: &'a Theme,
@@ -260,7 +259,6 @@ impl<'a> MirrorTables<'a> {
         worst.collect()
     }
 
-    /// Draws rows of one kind.
     fn render(self, table: &mut DataTable, items: &[MirrorItem], cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
         let Some(section) = items.first().map(|item| item.section()) else {
             return;
@@ -268,11 +266,8 @@ impl<'a> MirrorTables<'a> {
         // A table without the cursor is indented like one that has it.
         let indent = if cursor.is_some() { 0 } else { 2 }.min(area.width);
         let area = Rect::new(area.x + indent, area.y, area.width - indent, area.height);
-        let row = |place: usize| {
-            let cells = items.get(place).and_then(|item| self.cells(*item));
-            TableRow::new(cells.unwrap_or_default())
-        };
-        let rows = Rows { columns: &self.columns(section), len: items.len(), cursor, row };
+        let columns = self.columns(section);
+        let rows = rows_of(&columns, items, cursor, |&item| self.cells(item).map_or_default(TableRow::new));
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -289,7 +284,7 @@ impl<'a> MirrorTables<'a> {
                 _ => Column::number(kind.title()),
             };
             match kind {
-                _ if kind == sort.column => column.sorted(Some(sort_order(kind.descends(), sort.direction))),
+                _ if kind == sort.column => column.sorted(sort.arrow(kind)),
                 C::Topics | C::NewestCopied | C::Commit => column.optional(3),
                 C::Checkpoint | C::SourceEnd | C::Note => column.optional(2),
                 C::LastSync | C::Heartbeat | C::Tasks | C::CopiedTo => column.optional(1),

@@ -22,9 +22,7 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::is_internal;
 use crate::dashboard::kit::view::canvas::{put, put_right};
 use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Rows, TableRow, Theme, cells, size_bar,
-};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, TableRow, Theme, cells, size_bar, rows_of};
 use crate::dashboard::panes::controller::{ControllerPage, pane_title};
 use crate::dashboard::panes::log::view::LogPane;
 use crate::dashboard::panes::recovery::view::summary::RecoverySummary;
@@ -67,12 +65,8 @@ static KEYS: [Binding; 3] = [
     binding(&[KeyCode::BackTab, KeyCode::Up], "Shift-Tab ↑", "Focus the previous pane", act(Action::BesidePane(-1))),
 ];
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct OverviewPane {
-    recovery: RecoverySummary,
-    segments: SegmentsSummary,
-    volumes: VolumesSummary,
-    replicas: ReplicasSummary,
     log_times: bool,
     /// The width at the last frame.
     width: u16,
@@ -81,23 +75,16 @@ pub(crate) struct OverviewPane {
 impl OverviewPane {
     /// Returns the pane. `times` decides whether events begin with their time.
     pub(crate) fn new(times: bool) -> Self {
-        Self { log_times: times, ..Self::default() }
+        Self { log_times: times, width: 0 }
     }
 }
 
 impl Pane for OverviewPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         self.width = area.width;
-        let mut pages = Focus::PANES.map(|pane| ControllerPage::in_place_of(pane, state));
-        let mut summaries: [&mut dyn Summary; 4] =
-            [&mut self.recovery, &mut self.segments, &mut self.volumes, &mut self.replicas];
-        for (summary, page) in summaries.iter_mut().zip(&mut pages) {
-            if let Some(page) = page {
-                *summary = page;
-            }
-        }
+        let summaries = Focus::PANES.map(|pane| summary_of(pane, state));
         let width = PaneFrame::inner_width(pane_width(area));
-        let heights = summaries.each_ref().map(|summary| summary.height(state, width));
+        let heights = summaries.map(|summary| summary.height(state, width));
         let is_live = state.shown().is_live();
         let writes = is_live.then(|| WritesSummary.height(state, PaneFrame::inner_width(area.width)));
         let layout = arrange(area, writes, heights);
@@ -158,6 +145,17 @@ impl Pane for OverviewPane {
             hints.extend([KeyHint::new("R", "Recover"), KeyHint::new("V", "Records")]);
         }
         hints
+    }
+}
+
+fn summary_of(pane: PaneId, state: &State) -> &'static dyn Summary {
+    match (ControllerPage::in_place_of(pane, state), pane) {
+        (Some(ControllerPage::Quorum), _) => &ControllerPage::Quorum,
+        (Some(ControllerPage::MetadataLog), _) => &ControllerPage::MetadataLog,
+        (None, PaneId::Segments) => &SegmentsSummary,
+        (None, PaneId::Volumes) => &VolumesSummary,
+        (None, PaneId::Replicas) => &ReplicasSummary,
+        (None, _) => &RecoverySummary,
     }
 }
 
@@ -275,7 +273,6 @@ fn share(mut lines: u16, heights: &[Height]) -> Vec<u16> {
 }
 
 /// What the running broker is writing now.
-#[derive(Debug, Default)]
 struct WritesSummary;
 
 impl Summary for WritesSummary {
@@ -301,7 +298,7 @@ impl Summary for WritesSummary {
         }
     }
 
-    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let Some(writes) = state.shown().logs.writes() else {
             put(buf, area, (0, 0), "Measuring the write rates…", theme.busy);
             return;
@@ -353,17 +350,14 @@ fn render_topics(writes: &WriteRates, theme: &Theme, area: Rect, buf: &mut Buffe
     let title = |title| if area.height > 3 { title } else { "" };
     let columns = [Column::name(title("FASTEST TOPICS")), Column::flexible("", 4, u16::MAX), Column::number("")];
     let fastest = topics.first().map_or(0, |(_, rate)| *rate);
-    let row = |index: usize| {
-        let cells = topics.get(index).map(|(topic, rate)| {
-            vec![
-                Cell::text(topic, theme.text),
-                Cell::drawn(move |width| size_bar(*rate, fastest, width, theme.busy, theme)),
-                Cell::text(format!("{:>10}", text::rate(*rate)), theme.text),
-            ]
-        });
-        TableRow::new(cells.unwrap_or_default())
-    };
-    DataTable::default().render(&Rows { columns: &columns, len: topics.len(), cursor: None, row }, theme, area, buf);
+    let rows = rows_of(&columns, topics, None, |(topic, rate)| {
+        TableRow::new(vec![
+            Cell::text(topic, theme.text),
+            Cell::drawn(move |width| size_bar(*rate, fastest, width, theme.busy, theme)),
+            Cell::text(format!("{:>10}", text::rate(*rate)), theme.text),
+        ])
+    });
+    DataTable::default().render(&rows, theme, area, buf);
 }
 
 #[cfg(test)]

@@ -69,7 +69,6 @@ impl Sought {
     }
 }
 
-/// A window that was read.
 #[derive(Debug, Clone)]
 pub(crate) struct LoadedWindow {
     pub(crate) id: u64,

@@ -17,7 +17,7 @@ use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{retention, truncate};
 use crate::dashboard::kit::{TextField, cursor};
-use crate::dashboard::panes::recovery::state::detail::{DetailItem, PartitionDetail};
+use crate::dashboard::panes::recovery::state::detail::DetailItem;
 use crate::dashboard::query::Query;
 use crate::dashboard::selection;
 use crate::dashboard::state::logs::PartitionDir;
@@ -123,9 +123,8 @@ fn selected_place(state: &State, rows: Grain) -> Option<(PartitionDir, Offset, G
     let row = selection::selected_partition(state)?;
     let partition = PartitionDir::of_row(&world.logs, row)?;
     if let (PaneId::Recovery, Some(detail)) = (state.view.pane, &state.view.detail)
-        && let DetailItem::Finding(index) = *PartitionDetail::items(world, row).get(detail.cursor)?
+        && let DetailItem::Finding(finding) = detail.selected(world)?
     {
-        let finding = row.findings.get(index)?;
         let base = || finding.file.as_ref()?.split('.').next()?.parse().ok().map(Offset);
         return Some((partition, finding.offset.or_else(base).unwrap_or_default(), Grain::Records));
     }

@@ -18,14 +18,12 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
+use crate::dashboard::kit::SortOrder;
 use super::state::{InputKind, Viewer, WindowPurpose};
 use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::kit::view::canvas::width;
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, SortOrder, TableRow, Theme, field_spans, with_keys,
-};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, field_spans, with_keys, split_frames, rows_of};
 use crate::dashboard::panes::recovery::view::notes::Viewport;
-use crate::dashboard::panes::replicas::view::notes::split_frames;
 use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
@@ -158,15 +156,8 @@ impl ViewerPane {
             self.table.place(viewer.cursor, line);
             self.last.0 = page.id;
         }
-        let entries = viewer.entries();
-        let rows = Rows {
-            columns: &shown.columns(area.width),
-            len: entries.len(),
-            cursor: Some(viewer.cursor),
-            row: |at: usize| {
-                entries.get(at).map_or_else(|| TableRow::new(Vec::new()), |entry| shown.row(entry, area.width))
-            },
-        };
+        let columns = shown.columns(area.width);
+        let rows = rows_of(&columns, viewer.entries(), Some(viewer.cursor), |entry| shown.row(entry, area.width));
         self.table.render(&rows, shown.theme, area, buf);
         self.last.1 = self.table.line_of(viewer.cursor);
     }

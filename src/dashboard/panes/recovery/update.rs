@@ -1,5 +1,6 @@
 //! The keys of the Recovery pane.
 
+use crate::dashboard::state::logs::row::LogId;
 use super::state::detail::PartitionDetail;
 use super::state::{RecoveryPage, RecoveryRow};
 use crate::dashboard::action::{Action, PaneId};
@@ -18,22 +19,16 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
     let table = &mut state.view.table;
     match (action, table.page) {
         (Action::Back, Some(_)) | (Action::Choose('b'), Some(RecoveryPage::Broker)) => table.page = None,
-        (Action::MoveBy(lines), Some(_)) => {
-            table.scroll = table.scroll.saturating_add_signed(*lines);
-        }
+        (Action::MoveBy(lines), Some(_)) => table.scroll = table.scroll.saturating_add_signed(*lines),
         (Action::First, Some(_)) => table.scroll = 0,
         (Action::Enter | Action::Last | Action::ToggleMark, Some(_)) => {}
         (Action::Choose('b'), _) => table.open(RecoveryPage::Broker),
         (Action::Choose(FOLD_KEY), None) => table.toggle_fold(),
-        (Action::Choose('d'), None) => open_selected(state, effects),
-        (Action::Enter, None) => {
-            if matches!(table.selected_entry, Some(RecoveryRow::Healthy | RecoveryRow::Minor)) {
-                table.toggle_fold();
-            } else {
-                open_selected(state, effects);
-            }
+        (Action::Enter, None) if matches!(table.selected_entry, Some(RecoveryRow::Healthy | RecoveryRow::Minor)) => {
+            table.toggle_fold();
         }
-        (Action::SortBeside(_) | Action::SortBy { .. } | Action::TurnOrder, _) => {
+        (Action::Enter | Action::Choose('d'), None) => open_selected(state, effects),
+        (Action::SortBeside(_) | Action::SortBy(_) | Action::TurnOrder, _) => {
             table.page = None;
             table.move_by(0);
             return false;
@@ -66,16 +61,16 @@ fn on_detail(state: &mut State, action: &Action) -> bool {
 fn open_selected(state: &mut State, effects: &mut Effects) {
     let table = &mut state.view.table;
     match table.selected_entry {
-        Some(RecoveryRow::Partition(id)) => {
-            table.select(id);
-            state.view.detail = Some(PartitionDetail::new(id));
-            read_bytes(state, effects);
-        }
-        Some(RecoveryRow::Finding { .. } | RecoveryRow::Healthy | RecoveryRow::Minor) => {
-            table.open(RecoveryPage::Selected);
-        }
+        Some(RecoveryRow::Partition(id)) => open_partition(state, id, effects),
+        Some(_) => table.open(RecoveryPage::Selected),
         None => {}
     }
+}
+
+fn open_partition(state: &mut State, id: LogId, effects: &mut Effects) {
+    state.view.table.select(id);
+    state.view.detail = Some(PartitionDetail::new(id));
+    read_bytes(state, effects);
 }
 
 /// Returns the dir name of the selected partition.
@@ -129,7 +124,5 @@ pub(crate) fn jump(state: &mut State, name: &str, effects: &mut Effects) {
     if !state.view.table.order.contains(&id) {
         set_filter(state, "");
     }
-    state.view.table.select(id);
-    state.view.detail = Some(PartitionDetail::new(id));
-    read_bytes(state, effects);
+    open_partition(state, id, effects);
 }

@@ -12,7 +12,7 @@ pub(crate) fn local_broker(state: &State) -> Option<&BrokerSummary> {
     if cluster.facts.is_none() || cluster.lost.is_some() {
         return None;
     }
-    let mut brokers = state.view.replicas.summary().brokers.iter();
+    let mut brokers = state.view.replicas.summary.brokers.iter();
     brokers.find(|broker| broker.is_local)
 }
 
@@ -20,7 +20,7 @@ pub(crate) fn local_broker(state: &State) -> Option<&BrokerSummary> {
 pub(crate) fn shows_other_brokers(state: &State) -> bool {
     let table = &state.view.replicas;
     let lists_others = || match table.page() {
-        ReplicaPage::Broker(id) => table.summary().brokers.iter().all(|broker| broker.id != id || !broker.is_local),
+        ReplicaPage::Broker(id) => table.summary.brokers.iter().all(|broker| broker.id != id || !broker.is_local),
         ReplicaPage::Brokers | ReplicaPage::List => table.scope == ReplicaListScope::Cluster,
     };
     state.view.pane == PaneId::Replicas && lists_others() || cluster_volumes::rows::is_in_front(state)

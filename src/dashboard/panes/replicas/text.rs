@@ -2,13 +2,12 @@
 //!
 //! They describe a *sample*: one poll of the running cluster, or else the leaders and ISRs in this host's metadata log.
 
-use super::state::history::{LagSource, TotalLag};
+use super::state::history::{LagSource, Lag};
 use super::state::table::{BrokerSummary, BrokerSyncState, ClusterSummary, ReplicaListScope, ReplicaPage};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::cluster::{InSyncIn, LagCause, ReplicaRow};
 use crate::present::admin;
-use crate::present::facts::BrokerRunState;
 use crate::present::metadata::features;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::replicas::{
@@ -109,7 +108,7 @@ fn login_note() -> TonedText {
 }
 
 /// Returns a lag in bytes, or in records if the bytes are unknown. `~` marks an estimate and `>` a partial sum.
-pub(crate) fn lag_size(lag: TotalLag) -> String {
+pub(crate) fn lag_size(lag: Lag) -> String {
     match lag.bytes {
         _ if !lag.is_known() => UNKNOWN.to_owned(),
         Some(size) => format!("{}{}", lag_mark(lag, lag.has_exact_bytes), bytes(size)),
@@ -118,14 +117,14 @@ pub(crate) fn lag_size(lag: TotalLag) -> String {
 }
 
 /// Returns a lag in records, marked as in [`lag_size`].
-pub(crate) fn lag_count(lag: TotalLag) -> String {
+pub(crate) fn lag_count(lag: Lag) -> String {
     if !lag.is_known() {
         return UNKNOWN.to_owned();
     }
     format!("{}{}", lag_mark(lag, true), count(lag.records))
 }
 
-fn lag_mark(lag: TotalLag, is_exact: bool) -> &'static str {
+fn lag_mark(lag: Lag, is_exact: bool) -> &'static str {
     match lag.source {
         _ if lag.unknown > 0 => ">",
         LagSource::Answer if is_exact => "",
@@ -134,7 +133,7 @@ fn lag_mark(lag: TotalLag, is_exact: bool) -> &'static str {
 }
 
 /// Names the evidence for a lag that the replica did not report itself.
-fn evidence(lag: TotalLag) -> Option<&'static str> {
+fn evidence(lag: Lag) -> Option<&'static str> {
     match lag.source {
         LagSource::Answer => None,
         LagSource::Disk => Some("its logs on disk"),
@@ -153,7 +152,7 @@ pub(crate) struct ShownSample<'a> {
 impl<'a> ShownSample<'a> {
     pub(crate) fn of(state: &'a State) -> Option<Self> {
         let view = &state.view.replicas;
-        Some(Self { state, facts: view.facts(&state.shown().cluster)?, summary: view.summary() })
+        Some(Self { state, facts: view.facts(&state.shown().cluster)?, summary: &view.summary })
     }
 
     pub(crate) fn is_from_disk(self) -> bool {
@@ -162,7 +161,7 @@ impl<'a> ShownSample<'a> {
 
     /// Returns whether the rows are from a metadata log that the quorum is still writing.
     fn is_followed(self) -> bool {
-        let is_running = matches!(self.state.shown().broker_state(), Some(BrokerRunState::Running { .. }));
+        let is_running = self.state.shown().is_broker_running();
         self.is_from_disk() && is_running && self.state.now.0.saturating_sub(self.facts.at.0) <= FOLLOWED_MS
     }
 
@@ -189,10 +188,9 @@ impl<'a> ShownSample<'a> {
     /// cluster does not list is "fenced" if its process runs on this host, and otherwise "down".
     pub(crate) fn broker_label(self, broker: &BrokerSummary) -> TonedText {
         let world = self.state.shown();
-        let broker_state = if broker.is_local { world.broker_state() } else { None };
-        let is_running = matches!(broker_state, Some(BrokerRunState::Running { .. }));
+        let is_running = broker.is_local && world.is_broker_running();
         match broker.state {
-            _ if !self.is_current() && broker_state == Some(&BrokerRunState::Down) => TextTone::Danger.note("down"),
+            _ if !self.is_current() && broker.is_local && world.is_broker_down() => TextTone::Danger.note("down"),
             BrokerSyncState::Down if self.is_followed() => TextTone::Danger.note("fenced"),
             _ if self.is_followed() => TextTone::Plain.note("up"),
             BrokerSyncState::Down if !self.is_current() => TextTone::Warn.note("was down"),
@@ -211,7 +209,7 @@ impl<'a> ShownSample<'a> {
     }
 
     /// Returns the time until a broker or a replica is in sync. Only one that answers can have an estimate.
-    pub(crate) fn eta_label(self, eta: InSyncIn, lag: TotalLag) -> String {
+    pub(crate) fn eta_label(self, eta: InSyncIn, lag: Lag) -> String {
         match eta {
             _ if !self.is_current() || self.lacks_quorum() => "-".to_owned(),
             InSyncIn::Unknown if lag.unknown == 0 && lag.source == LagSource::Answer => "measuring".to_owned(),
@@ -438,7 +436,7 @@ impl<'a> ShownSample<'a> {
     /// Returns the text about the replica at `index`: its problems with their remedies, then its log.
     pub(crate) fn replica_notes(self, index: usize) -> Vec<TonedText> {
         let state = self.state;
-        let track = state.view.replicas.history().track(index);
+        let track = state.view.replicas.history.track(index);
         let (Some(row), Some(track)) = (self.facts.rows.get(index), track) else {
             return Vec::new();
         };
@@ -455,7 +453,7 @@ impl<'a> ShownSample<'a> {
                 _ => notes.push(note),
             }
         }
-        let lag = TotalLag::of(track.lag);
+        let lag = Lag::of(track.lag);
         notes.push(TextTone::Plain.note(match evidence(lag) {
             Some(evidence) => format!("The replica is {} records behind (from {evidence}).", lag_count(lag)),
             None => log_text(row),

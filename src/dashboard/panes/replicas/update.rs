@@ -2,23 +2,18 @@
 
 use std::sync::Arc;
 
-use super::state::StoredReplicas;
 use super::state::table::ReplicaPage;
 use super::text::{TonedText, details};
 use crate::dashboard::action::Action;
-use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::open;
 use crate::dashboard::kit::FOLD_KEY;
 use crate::dashboard::state::{ScreenSource, State};
-use crate::plan::AdminRequest;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Timestamp;
 
 /// The length in bytes up to which a paragraph fits into the details dialog.
 const MAX_PARAGRAPH: usize = 500;
 
-/// Takes a new sample of the running cluster.
 pub(crate) fn on_sample(state: &mut State, mut facts: ClusterFacts) {
     if state.setup.subject == ScreenSource::Recording {
         state.view.replicas.replayed.estimate(facts.at, &mut facts.rows, facts.node_id);
@@ -40,14 +35,14 @@ pub(crate) fn on_lost(state: &mut State, cause: String, at: Timestamp) {
 }
 
 /// Takes the replica state of the metadata log on disk.
-pub(crate) fn on_stored(state: &mut State, stored: Arc<StoredReplicas>) {
+pub(crate) fn on_stored(state: &mut State, stored: Arc<ClusterFacts>) {
     if state.frozen.is_none() {
         state.view.replicas.set_stored(stored);
     }
 }
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effects) -> bool {
+pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
     let world = state.frozen.as_ref().map_or(&state.world, |frozen| &frozen.world);
     let view = &mut state.view.replicas;
     let shows_brokers = view.page() == ReplicaPage::Brokers;
@@ -61,7 +56,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effec
             view.open_list();
             return false;
         }
-        Action::SortBeside(_) | Action::SortReplicas { .. } | Action::TurnOrder if shows_brokers => {
+        Action::SortBeside(_) | Action::SortReplicas(_) | Action::TurnOrder if shows_brokers => {
             view.open_list();
             return false;
         }
@@ -69,7 +64,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effec
         Action::OpenCommand
         | Action::OpenActs
         | Action::SortBeside(_)
-        | Action::SortReplicas { .. }
+        | Action::SortReplicas(_)
         | Action::TurnOrder => {
             view.pin(&world.cluster);
             return false;
@@ -86,11 +81,7 @@ pub(crate) fn show_details(state: &mut State, notes: &[TonedText]) {
         ..MAX_PARAGRAPH => vec![note.text.as_str()],
         _ => note.text.split_inclusive("; ").collect(),
     });
-    state.view.overlays.push(Overlay::Lines {
-        title: "Details".to_owned(),
-        lines: paragraphs.map(str::to_owned).collect(),
-        scroll: 0,
-    });
+    state.view.overlays.push(Overlay::lines("Details", paragraphs.map(str::to_owned).collect()));
 }
 
 /// Returns the dir name of the selected partition. The page of brokers selects none.
@@ -98,11 +89,6 @@ pub(crate) fn selected_partition(state: &State) -> Option<String> {
     let view = &state.view.replicas;
     let row = view.selected(&state.shown().cluster)?;
     (view.page() != ReplicaPage::Brokers).then(|| row.partition.to_string())
-}
-
-/// Plans an election for every partition that has no leader.
-pub(crate) fn elect_all(state: &mut State, effects: &mut Effects) {
-    open::plan_change(state, AdminRequest::Elect(Vec::new()), effects);
 }
 
 pub(crate) fn move_by(state: &mut State, rows: isize) {

@@ -13,7 +13,6 @@ use crate::dashboard::state::world::World;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::retention::surprise::Surprise;
 use crate::plan::retention::{LogFacts, RetainedLog, RetentionReason, RetentionVerdict};
-use crate::present::facts::BrokerRunState;
 use crate::present::retention::advice::{AdviceChange, AdviceStep, RetentionAdvice};
 use crate::present::retention::fate::{FateTally, SegmentFate, fate_label};
 use crate::present::retention::{marked_limits_label, reason};
@@ -131,7 +130,7 @@ pub(crate) fn waits_for_pane(state: &State) -> bool {
     let segments = state.world.logs.rows().filter_map(|row| row.segments);
     state.world.retention.is_none()
         && state.view.pane != PaneId::Segments
-        && state.world.broker_state() == Some(&BrokerRunState::Down)
+        && state.world.is_broker_down()
         && segments.sum::<u64>() > MAX_UNASKED_SEGMENTS
 }
 
@@ -284,7 +283,7 @@ pub(crate) fn details(all: Vec<RetentionAdvice>) -> Vec<String> {
 pub(crate) fn torn_bytes(world: &World, log: &RetainedLog) -> u64 {
     let logs = &world.logs;
     let facts = &log.facts;
-    if facts.recovered_from.is_none() || world.broker_state() != Some(&BrokerRunState::Down) {
+    if facts.recovered_from.is_none() || !world.is_broker_down() {
         return 0;
     }
     let id = logs.dir_at(&facts.log_dir).and_then(|dir| logs.id(dir, &facts.dir_name));

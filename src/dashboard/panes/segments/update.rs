@@ -23,7 +23,6 @@ use crate::dashboard::update::sample;
 use crate::plan::retention::RetainedLog;
 use crate::plan::retention::compacted_size::{KeyBytes, is_compacted};
 use crate::plan::{AdminAction, AdminChange, Verdict};
-use crate::present::facts::BrokerRunState;
 use crate::present::retention;
 use crate::terms::Timestamp;
 
@@ -46,24 +45,16 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
     match action {
         // `:orders-2` opens that partition in this pane.
         Action::JumpTo(name) => {
-            let facts = state.shown().retention.iter();
-            let mut logs = facts.flat_map(|facts| &facts.host.logs);
-            let found = logs.find(|log| log.facts.dir_name == *name).map(key);
-            found.map(|key| state.view.segments.open(key)).is_some()
+            let mut logs = state.shown().retention.iter().flat_map(|facts| &facts.host.logs);
+            let Some(found) = logs.find(|log| log.facts.dir_name == *name).map(key) else {
+                return false;
+            };
+            state.view.segments.open(found);
         }
-        Action::Choose('K') => {
-            start_key_read(state, effects);
-            true
-        }
-        Action::Choose(FOLD_KEY) => {
-            state.view.segments.toggle_fold();
-            true
-        }
-        Action::Back => cancel_open_key_read(state, effects),
-        Action::Choose('d') => {
-            open_settings(state);
-            true
-        }
+        Action::Choose('K') => start_key_read(state, effects),
+        Action::Choose(FOLD_KEY) => state.view.segments.toggle_fold(),
+        Action::Back => return cancel_open_key_read(state, effects),
+        Action::Choose('d') => open_settings(state),
         Action::Choose(key @ ('C' | 'f')) => {
             let Some((name, found)) = text::selected(state) else {
                 return false;
@@ -72,19 +63,14 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
             let operation = if *key == 'f' { steps.find_map(|step| text::operation_of(state, step)) } else { None };
             match operation {
                 Some(operation) => state.follow_with(Action::Do(operation)),
-                None => state.view.overlays.push(Overlay::Lines {
-                    title: format!("Retention of {name}"),
-                    lines: text::details(found),
-                    scroll: 0,
-                }),
+                None => state.view.overlays.push(Overlay::lines(&format!("Retention of {name}"), text::details(found))),
             }
-            true
         }
-        _ => false,
+        _ => return false,
     }
+    true
 }
 
-/// Moves the cursor by `rows`.
 pub(crate) fn move_by(state: &mut State, rows: isize) {
     let Some(facts) = state.shown().retention.clone() else {
         return;
@@ -175,7 +161,6 @@ pub(crate) fn read_if_missing(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Reads the facts again.
 pub(crate) fn read(state: &mut State, effects: &mut Effects) {
     let is_possible = state.world.broker.is_some() && state.setup.subject == ScreenSource::Host;
     if !is_possible || state.view.segments.is_reading {
@@ -190,7 +175,7 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
         started: Some(state.now),
         ended: None,
         after_job: last_job(state),
-        broker_was_stopped: is_stopped(state),
+        broker_was_stopped: state.world.is_broker_down(),
         broker_was_starting: state.world.is_starting().is_some(),
         broker_was_serving: is_serving(state),
         is_outdated: false,
@@ -203,7 +188,7 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
 pub(crate) fn on_listed(state: &mut State, effects: &mut Effects) {
     let ended = state.view.segments.last_read.ended;
     let is_fresh = ended.is_some_and(|at| state.now.0.saturating_sub(at.0) < FRESH_MS);
-    let is_outdated = state.view.segments.last_read.is_outdated && is_stopped(state);
+    let is_outdated = state.view.segments.last_read.is_outdated && state.world.is_broker_down();
     if (!is_fresh || is_outdated || host_has_changed(state)) && !waits_for_pane(state) {
         read(state, effects);
     }
@@ -220,7 +205,7 @@ pub(crate) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
         (FORM_PAUSE_MS, FORM_PAUSE_PER_READ)
     } else if last.is_outdated {
         (FRESH_MS, OUTDATED_PAUSE_PER_READ)
-    } else if is_stopped(state) {
+    } else if state.world.is_broker_down() {
         (STOPPED_PAUSE_MS, PAUSE_PER_READ)
     } else {
         (RUNNING_PAUSE_MS, PAUSE_PER_READ)
@@ -270,7 +255,7 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<RetentionFacts>, Str
 /// Checks whether a job has ended, or the broker has started or stopped, since the last read began.
 fn host_has_changed(state: &State) -> bool {
     let last = &state.view.segments.last_read;
-    last.after_job != last_job(state) || last.broker_was_stopped != is_stopped(state)
+    last.after_job != last_job(state) || last.broker_was_stopped != state.world.is_broker_down()
 }
 
 /// Checks whether the broker serves now, but was starting or did not answer during the last read.
@@ -289,10 +274,6 @@ fn last_job(state: &State) -> Option<Timestamp> {
     state.world.ended.as_ref().map(|job| job.at)
 }
 
-fn is_stopped(state: &State) -> bool {
-    state.world.broker_state() == Some(&BrokerRunState::Down)
-}
-
 /// Opens the selected partition and reads its keys. That cancels the read of another partition.
 fn start_key_read(state: &mut State, effects: &mut Effects) {
     let Some(facts) = state.shown().retention.clone() else {
@@ -301,7 +282,7 @@ fn start_key_read(state: &mut State, effects: &mut Effects) {
     let Some(log) = state.view.segments.selected_log(&facts).filter(|log| is_compacted(log)) else {
         return state.view.tell(NoticeLevel::Note, "Select a compacted partition to read its keys.", state.now);
     };
-    let is_stopped = is_stopped(state);
+    let is_stopped = state.world.is_broker_down();
     let view = &mut state.view.segments;
     view.open(key(log));
     if view.keys.running_for(&key(log)).is_some() {
@@ -332,7 +313,7 @@ fn cancel_key_read(state: &mut State, effects: &mut Effects) -> Option<RunningRe
 /// Ends a read of keys at full speed once the broker is no longer known to be stopped.
 fn yield_key_read_to_broker(state: &mut State, effects: &mut Effects) {
     let is_unlimited = state.view.segments.keys.running.as_ref().is_some_and(|read| read.is_unlimited);
-    if !is_unlimited || is_stopped(state) {
+    if !is_unlimited || state.world.is_broker_down() {
         return;
     }
     if let Some(read) = cancel_key_read(state, effects) {
@@ -358,14 +339,14 @@ impl State {
     /// Gives the segment map what the other panes and the open plan know.
     pub(crate) fn refresh_marks(&mut self) {
         let world = self.shown();
-        let is_stopped = world.broker_state() == Some(&BrokerRunState::Down) && world.is_starting().is_none();
+        let is_stopped = world.is_broker_down() && world.is_starting().is_none();
         let start = if is_stopped { world.logs.start_loss() } else { None };
         let plan = match self.view.top() {
             Some(Overlay::Plan(dialog)) if !dialog.applied => Some(dialog.hash.clone()),
             _ => None,
         };
         let wanted = (start.is_some(), plan);
-        if self.view.table.is_stale || wanted != self.view.segments.marked_for {
+        if !self.view.table.is_fresh || wanted != self.view.segments.marked_for {
             let of_plan = wanted.1.as_ref().map_or_default(|hash| self.open_plan(hash));
             let marks = SegmentMarks::new(&world.logs, start, &of_plan);
             self.view.segments.set_marks(marks);

@@ -9,7 +9,6 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, UsageKind};
 use crate::plan::volumes::{DirProblem, LogDirState, Pressure, SOON_SECONDS, VolumeForecast, VolumeLoad, VolumeRow};
-use crate::present::facts::BrokerRunState;
 use crate::present::text;
 use crate::present::volumes::{self, FILLING_UP, NEARLY_FULL, cause_text, known, rough_duration};
 use crate::terms::Timestamp;
@@ -68,7 +67,7 @@ pub(crate) fn signed_bytes(bytes: i64) -> String {
 pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
     let space = row.facts.space?;
     // The last writes before a stop say nothing about a log dir that is served again.
-    let is_idle = is_stopped(state.shown()) || row.is_exhausted() || row.state == LogDirState::Offline;
+    let is_idle = state.shown().is_broker_down() || row.is_exhausted() || row.state == LogDirState::Offline;
     Some(match state.view.volumes.loads.of(row).filter(|known| known.is_served || is_idle) {
         Some(known) => Pressure { space, ..known.clone() },
         None => Pressure::of(&VolumeLoad::new(vec![row.facts.dir.clone()], space, state.now)),
@@ -78,11 +77,7 @@ pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
 /// Returns where the volume of `row` is heading, while Kafka writes to it.
 pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a VolumeForecast> {
     let known = state.view.volumes.loads.of(row).filter(|known| known.is_served && known.bytes_per_s() > 0)?;
-    (!is_stopped(state.shown()) && !row.is_exhausted()).then_some(&*known.forecast)
-}
-
-fn is_stopped(world: &World) -> bool {
-    world.broker_state() == Some(&BrokerRunState::Down)
+    (!state.shown().is_broker_down() && !row.is_exhausted()).then_some(&*known.forecast)
 }
 
 /// Returns how many seconds of the future a chart needs to show the outlook.
@@ -190,7 +185,7 @@ pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
     let contents = volumes::contents(row).into_iter();
     lines.extend(contents.map(|(size, what)| format!("On disk: {}, {what}.", text::bytes(size))));
     lines.push(format!("Other files on the volume: {}.", known(row.foreign)));
-    lines.extend(volumes::growth(row, state.view.volumes.loads.of(row), is_stopped(state.shown())));
+    lines.extend(volumes::growth(row, state.view.volumes.loads.of(row), state.shown().is_broker_down()));
     let cause = pressure(state, row).map(|pressure| cause_text(&pressure));
     lines.extend(cause.filter(|cause| !cause.is_empty()));
     if row.sparse_indexes() > 0 {

@@ -20,7 +20,6 @@ use crate::dashboard::update::common::notify;
 use crate::dashboard::update::sample;
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, LogUsage, Past, SpaceFacts, UsedSample, VolumeFacts, VolumeReport, VolumeRow};
-use crate::present::facts::BrokerRunState;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
@@ -167,7 +166,7 @@ pub(crate) fn on_reclaimable(state: &mut State, bytes: BTreeMap<PathBuf, u64>) {
 
 /// Records a sample, and updates the free space and the growth rates of the last walk.
 pub(crate) fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
-    let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
+    let is_stopped = state.world.is_broker_down();
     let view = &mut state.view.volumes;
     view.touch_space();
     view.polling.sampled_at = Some(state.now);
@@ -216,7 +215,6 @@ pub(crate) fn toggle_cluster(state: &mut State) {
     state.view.cluster_volumes = opens.then(|| cluster_volumes::rows::moved(state, 0));
 }
 
-/// Moves the cursor by `rows`.
 pub(crate) fn move_by(state: &mut State, rows: isize) {
     if cluster_volumes::rows::is_in_front(state) {
         state.view.cluster_volumes = Some(cluster_volumes::rows::moved(state, rows));
@@ -225,7 +223,6 @@ pub(crate) fn move_by(state: &mut State, rows: isize) {
     }
 }
 
-/// Opens the row under the cursor.
 pub(crate) fn enter(state: &mut State, effects: &mut Effects) {
     if let Some(facts) = state.shown().volumes.clone()
         && let Some((dir, name)) = state.view.volumes.enter(&facts.report)
@@ -248,7 +245,6 @@ pub(crate) fn back(state: &mut State) -> bool {
     state.view.volumes.back(report)
 }
 
-/// Marks or unmarks the row under the cursor.
 pub(crate) fn toggle_mark(state: &mut State) {
     if let Some(facts) = state.shown().volumes.clone() {
         state.view.volumes.toggle_mark(&facts.report);
@@ -256,7 +252,7 @@ pub(crate) fn toggle_mark(state: &mut State) {
 }
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effects) -> bool {
+pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
     if *action != Action::Choose('d') || cluster_volumes::rows::is_in_front(state) {
         return false;
     }
@@ -288,8 +284,7 @@ pub(crate) fn selected_partition(state: &State) -> Option<String> {
         return None;
     }
     let view = &state.view.volumes;
-    let selected = view.item_cursor().and_then(|at| view.items().get(at));
-    let keys = view.path.iter().chain(selected.map(|item| &item.key));
+    let keys = view.path.iter().chain(view.selected_item().map(|item| &item.key));
     let row = view.dir(&state.shown().volumes.as_ref()?.report)?;
     let is_current = |log: &&LogUsage| !log.kind.is_leftover();
     let logs = || row.facts.usage.logs.iter().filter(is_current);

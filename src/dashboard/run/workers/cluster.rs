@@ -12,7 +12,6 @@ use tokio::sync::watch;
 use super::message::MessageSender;
 use crate::check::cluster_facts::ClusterFacts;
 use crate::dashboard::event::Event;
-use crate::dashboard::panes::replicas::state::StoredReplicas;
 use crate::disk::CachedStorage;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{BrokerCandidate, BrokerIdentity, Host, HostAccess};
@@ -268,7 +267,7 @@ impl StoredReader {
                 let facts = ClusterFacts::of_image(image, if is_whole { None } else { node_id }, node_id);
                 is_outdated = false;
                 due = Instant::now() + pause_after(&facts.rows).saturating_sub(REQUEST_SLACK);
-                self.messages.emit(Event::StoredReplicas(Arc::new(StoredReplicas { facts })));
+                self.messages.emit(Event::StoredReplicas(Arc::new(facts)));
             }
             if let Some(sampler) = &mut sampler {
                 let voters = follower.as_ref().map_or_default(MetadataFollower::voters);

@@ -1,12 +1,13 @@
 //! The columns by which the partition table can be sorted.
 
-use crate::dashboard::kit::column_named;
+use crate::dashboard::kit::{column_named, SortKey};
 
 /// A column of the partition table, from left to right.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum LogColumn {
     Partition,
     Dir,
+    #[default]
     State,
     Segments,
     /// The size of the `.log` files.
@@ -16,13 +17,8 @@ pub enum LogColumn {
     Finding,
 }
 
-impl LogColumn {
-    /// All columns, from left to right.
-    pub const ALL: [Self; 7] =
-        [Self::Partition, Self::Dir, Self::State, Self::Segments, Self::Bytes, Self::Offsets, Self::Finding];
-
-    /// Returns the column's name for `:sort`.
-    pub(crate) fn title(self) -> &'static str {
+impl SortKey for LogColumn {
+    fn title(self) -> &'static str {
         match self {
             Self::Partition => "PARTITION",
             Self::Dir => "DIR",
@@ -34,10 +30,14 @@ impl LogColumn {
         }
     }
 
-    /// Checks whether the natural order is descending: large numbers and severe findings come first.
-    pub(crate) fn descends(self) -> bool {
+    fn descends(self) -> bool {
         matches!(self, Self::Segments | Self::Bytes | Self::Offsets | Self::Finding)
     }
+}
+
+impl LogColumn {
+    pub const ALL: [Self; 7] =
+        [Self::Partition, Self::Dir, Self::State, Self::Segments, Self::Bytes, Self::Offsets, Self::Finding];
 
     /// Returns the column whose name or title on screen starts with `name`, ignoring case.
     pub fn parse(name: &str) -> Option<Self> {
@@ -47,6 +47,6 @@ impl LogColumn {
             "LOSS" => "OFFSETS",
             other => other,
         };
-        column_named(Self::ALL, name, Self::title)
+        column_named(&Self::ALL, name)
     }
 }

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use crate::plan::SegmentSummary;
+use crate::log::Finding;
 use crate::dashboard::state::logs::row::{LogId, PartitionRow};
 use crate::dashboard::state::world::World;
 use crate::terms::Position;
@@ -33,12 +35,20 @@ pub struct DecodedField {
 }
 
 /// A line of an open partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DetailItem {
-    /// A finding, by its index.
-    Finding(usize),
-    /// A segment of the plan, by its index.
-    Segment(usize),
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum DetailItem<'a> {
+    Finding(&'a Finding),
+    /// A segment of the plan.
+    Segment(&'a SegmentSummary),
+}
+
+impl DetailItem<'_> {
+    pub(crate) fn file_name(self) -> Option<String> {
+        match self {
+            Self::Finding(finding) => finding.file.clone(),
+            Self::Segment(segment) => Some(format!("{:020}.log", segment.base_offset.0)),
+        }
+    }
 }
 
 /// A partition that is open in the Recovery pane.
@@ -58,28 +68,23 @@ impl PartitionDetail {
     }
 
     /// Returns the lines of the partition: its findings, then its segments.
-    pub fn items(world: &World, row: &PartitionRow) -> Vec<DetailItem> {
-        let segments = world.logs.planned(row).map_or(0, |plan| plan.segments.len());
-        (0..row.findings.len()).map(DetailItem::Finding).chain((0..segments).map(DetailItem::Segment)).collect()
+    pub(crate) fn items<'a>(world: &'a World, row: &'a PartitionRow) -> Vec<DetailItem<'a>> {
+        let segments = world.logs.planned(row).into_iter().flat_map(|plan| &plan.segments);
+        row.findings.iter().map(DetailItem::Finding).chain(segments.map(DetailItem::Segment)).collect()
+    }
+
+    pub(crate) fn selected<'a>(&self, world: &'a World) -> Option<DetailItem<'a>> {
+        Self::items(world, world.logs.row(self.log)?).get(self.cursor).copied()
     }
 
     /// Returns the file and the position that the selected line refers to.
     pub fn place(&self, world: &World) -> Option<(PathBuf, Position)> {
         let row = world.logs.row(self.log)?;
-        let dir = world.logs.dir_of(row)?.path.join(&row.dir_name);
-        match *Self::items(world, row).get(self.cursor)? {
-            DetailItem::Finding(index) => {
-                let finding = row.findings.get(index)?;
-                let file = finding.file.as_ref()?;
-                Some((dir.join(file), finding.position.unwrap_or_default()))
-            }
-            DetailItem::Segment(index) => {
-                let segment = world.logs.planned(row)?.segments.get(index)?;
-                let file = format!("{:020}.log", segment.base_offset.0);
-                let end = segment.valid_bytes.unwrap_or(0);
-                let at = if end < segment.bytes { end } else { 0 };
-                Some((dir.join(file), Position(at)))
-            }
-        }
+        let item = self.selected(world)?;
+        let position = match item {
+            DetailItem::Finding(finding) => finding.position,
+            DetailItem::Segment(segment) => segment.valid_bytes.filter(|&end| end < segment.bytes).map(Position),
+        };
+        Some((world.logs.dir_of(row)?.path.join(&row.dir_name).join(item.file_name()?), position.unwrap_or_default()))
     }
 }

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::column::LogColumn;
-use crate::dashboard::kit::{Direction, Filter, MIN_FOLDED, RowFold, cursor};
+use crate::dashboard::kit::{Direction, Filter, MIN_FOLDED, RowFold, cursor, Sort};
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::{DirRow, LogId, PartitionRow};
 use crate::dashboard::state::logs::status::RowStatus;
@@ -23,11 +23,9 @@ const MAX_TOP_ROWS: usize = 200;
 /// This many data loss findings of log dirs come before the partitions in progress.
 const MAX_ABOVE_PROGRESS: usize = 2;
 
-/// The view state of the Recovery pane.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct LogTable {
-    pub sort: LogColumn,
-    pub direction: Direction,
+    pub sort: Sort<LogColumn>,
     pub filter: Filter,
     pub marks: BTreeSet<LogId>,
     /// The page of text that replaces the table, if one is open.
@@ -46,35 +44,13 @@ pub struct LogTable {
     pub(crate) folded: Vec<LogId>,
     /// The sums of the whole host, which no filter changes.
     pub(crate) digest: Digest,
-    pub(crate) is_stale: bool,
-}
-
-impl Default for LogTable {
-    fn default() -> Self {
-        Self {
-            sort: LogColumn::State,
-            direction: Direction::Natural,
-            filter: Filter::default(),
-            marks: BTreeSet::new(),
-            page: None,
-            scroll: 0,
-            selected_entry: None,
-            anchor: CursorAnchor::Top,
-            fold: RowFold::Closed,
-            by_name: Vec::new(),
-            order: Vec::new(),
-            entries: Vec::new(),
-            folded: Vec::new(),
-            digest: Digest::default(),
-            is_stale: true,
-        }
-    }
+    pub(crate) is_fresh: bool,
 }
 
 impl LogTable {
     /// Notes that rows changed, so that the next refresh sorts them again.
     pub(crate) fn touch(&mut self) {
-        self.is_stale = true;
+        self.is_fresh = false;
     }
 
     /// Returns the selected partition; `None` if the cursor is on another kind of row.
@@ -85,7 +61,6 @@ impl LogTable {
         }
     }
 
-    /// Returns the index of the selected row in [`LogTable::entries`].
     pub(crate) fn entry_cursor(&self) -> Option<usize> {
         let selected = self.selected_entry?;
         self.entries.iter().position(|&entry| entry == selected)
@@ -93,7 +68,7 @@ impl LogTable {
 
     /// Sorts the rows again if they, the filter or the order changed. The selection stays on its row.
     pub fn refresh(&mut self, logs: &Logs) {
-        if !std::mem::take(&mut self.is_stale) {
+        if std::mem::replace(&mut self.is_fresh, true) {
             return;
         }
         let place = self.entry_cursor();
@@ -125,8 +100,8 @@ impl LogTable {
 
     /// Sorts `rows`, which come in the order of their names. The sort is stable, so names break ties.
     fn sort_rows(&self, logs: &Logs, rows: &mut [&PartitionRow]) {
-        let direction = self.direction;
-        match self.sort {
+        let direction = self.sort.direction;
+        match self.sort.column {
             LogColumn::Partition if direction == Direction::Turned => rows.reverse(),
             LogColumn::Partition => {}
             LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|dir| &dir.label)),
@@ -145,16 +120,14 @@ impl LogTable {
     /// Builds the rows of the table. Only the default order without a filter has folds.
     fn arrange(&mut self, logs: &Logs, rows: &[&PartitionRow]) {
         self.folded.clear();
-        let is_default = (self.sort, self.direction) == (LogColumn::State, Direction::Natural);
+        let is_default = self.sort == Sort::default();
         let passes = |entry: &RecoveryRow| {
             entry.finding(logs).is_none_or(|(dir, finding)| {
                 let texts = [dir.label.as_str(), finding.text.as_str()];
                 self.filter.lets_pass(texts.into_iter())
             })
         };
-        let mut entries = with_findings(logs, rows, is_default);
-        entries.retain(passes);
-        self.entries = entries;
+        self.entries = with_findings(logs, rows, is_default).into_iter().filter(passes).collect();
         if is_default && !self.filter.is_active() {
             self.fold_into(RecoveryRow::Healthy, logs, |row| row.status() == RowStatus::Ok);
             self.fold_into(RecoveryRow::Minor, logs, PartitionRow::is_unread_minor);
@@ -230,9 +203,10 @@ pub(crate) enum RecoveryPage {
 }
 
 /// Where the cursor stays when rows move.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum CursorAnchor {
     /// On the first row, until the operator moves it.
+    #[default]
     Top,
     /// On the selected row.
     Row,
@@ -450,7 +424,7 @@ mod tests {
         table.refresh(&logs);
         table.move_by(2);
         let selected = table.selected();
-        table.sort = LogColumn::Bytes;
+        table.sort = Sort::by(LogColumn::Bytes);
         table.touch();
         table.refresh(&logs);
         assert_eq!(names(&table, &logs), ["c-0", "b-0", "a-0"]);

@@ -301,7 +301,6 @@ pub(crate) fn sizes(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     notes
 }
 
-/// Describes a segment of the open partition.
 pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<LabelledNote> {
     let mut notes = Vec::new();
     if let Some(valid) = segment.valid_bytes.filter(|&valid| valid < segment.bytes) {

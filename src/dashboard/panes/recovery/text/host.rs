@@ -2,7 +2,7 @@
 //! about the broker, its startups and the last job.
 
 use super::{
-    LabelledNote, age, current_startup, elapsed, loss_label, row_finding_kind, row_finding_label, severity_urgency,
+    LabelledNote, current_startup, elapsed, loss_label, row_finding_kind, row_finding_label, severity_urgency,
     status_urgency,
 };
 use crate::check::crash_loop::{OfflineReads, while_down};
@@ -269,11 +269,9 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
     if total.count(RowStatus::NotScanned) > 0 {
         let reads = text::bytes(total.startup_bytes);
         let size = text::bytes(total.bytes);
-        let cost = match world.broker_state() {
-            _ if total.startup_bytes == 0 => None,
-            Some(BrokerRunState::Running { .. }) => {
-                Some(format!("After a crash, Kafka would recover {reads} of {size}."))
-            }
+        let cost = match total.startup_bytes {
+            0 => None,
+            _ if world.is_broker_running() => Some(format!("After a crash, Kafka would recover {reads} of {size}.")),
             _ => Some(format!("At startup, Kafka reads {reads} of {size}.")),
         };
         let hint = "Press S to scan for damage.".to_owned();
@@ -298,10 +296,10 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
                 text::bytes(work.progress.bytes().0),
                 elapsed(work.at.0.saturating_sub(work.started.0)),
                 rate.unwrap_or_default(),
-                age(work.at, now)
+                text::recent_age(work.at, now)
             )
         }
-        (None, Some(at)) => format!("Scanned {}.", age(at, now)),
+        (None, Some(at)) => format!("Scanned {}.", text::recent_age(at, now)),
         (None, None) => return Vec::new(),
     };
     vec![LabelledNote::plain(text)]
@@ -426,7 +424,7 @@ fn events(startup: &WatchedStartup) -> Vec<LabelledNote> {
 /// Describes the last job: how it ended, how long it took and what it removed.
 pub(crate) fn last_job(world: &World, now: Timestamp) -> Option<LabelledNote> {
     let ended = world.ended.as_ref()?;
-    let when = age(ended.at, now);
+    let when = text::recent_age(ended.at, now);
     let (text, urgency) = match &ended.outcome {
         JobOutcome::Done => (applied(world, ended, &when), Urgency::Fine),
         JobOutcome::DoneButLeft { left } => {
@@ -449,8 +447,8 @@ fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
     let Some(did) = ended.did else {
         return format!("A job of another session finished {when}.");
     };
-    let is_undo = (world.plan.as_ref()).is_some_and(|shown| shown.applied && shown.plan.undoes.is_some());
     let plan = world.plan.as_ref().filter(|shown| shown.applied);
+    let is_undo = plan.is_some_and(|shown| shown.plan.undoes.is_some());
     let outside = plan.iter().flat_map(|shown| shown.plan.partitions());
     let outside = outside.filter(|log| log.is_outside() && !log.steps.is_empty()).count() as u64;
     let changed = text::plural(did.changed.saturating_sub(outside), "partition", "partitions");
@@ -483,9 +481,7 @@ pub(crate) fn job_effect(world: &World, job: &str, did: &PlanSummary) -> String 
         (_, 1.., _) => parts.push(format!("Deleted {} of records.", text::bytes(deleted))),
         (_, 0, 0) if parts.is_empty() => parts.push("No records were removed.".to_owned()),
         (_, 0, 0) => {}
-        (_, 0, _) if did.freed_bytes > 0 => {
-            parts.push(format!("Freed {}.", text::bytes(did.freed_bytes)));
-        }
+        (_, 0, _) if did.freed_bytes > 0 => parts.push(format!("Freed {}.", text::bytes(did.freed_bytes))),
         (_, 0, bytes) => parts.push(format!("Trimmed {}.", text::bytes(bytes))),
     }
     parts.join(" ")
@@ -503,11 +499,10 @@ pub(crate) fn broker_facts(state: &State) -> Vec<LabelledNote> {
     }
     notes.extend(job_facts(world, state.now));
     notes.extend(identity(broker, world.logs.node_kind.is_controller()));
-    let is_running = matches!(broker.broker_state, BrokerRunState::Running { .. });
     for dir in &world.logs.dirs {
         let stop = match dir.stop {
             _ if world.is_offline(&dir.path) => "offline",
-            _ if is_running => "in use",
+            _ if world.is_broker_running() => "in use",
             Some(StopState::Clean) if world.logs.has_own_marker(&dir.path) => "recovered",
             Some(StopState::Clean) => "clean shutdown",
             Some(StopState::Unclean) => "unclean shutdown",
@@ -540,7 +535,7 @@ fn startup_facts(state: &State, startup: &WatchedStartup) -> Vec<LabelledNote> {
         notes.push(LabelledNote::new("Time left", sentence(&progress::end(left, report.at, zone))));
     }
     if let Some(began) = report.began {
-        let text = format!("{}, {}", text::clock(began, zone), age(began, state.now));
+        let text = format!("{}, {}", text::clock(began, zone), text::recent_age(began, state.now));
         notes.push(LabelledNote::new("Started", text));
     }
     if !report.sources.is_empty() {
@@ -555,7 +550,7 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<LabelledNote> {
         notes.push(LabelledNote::new("Job", format!("{job}, plan {}", short_hash(plan))));
     } else if let Some(shown) = world.plan.as_ref().filter(|shown| !shown.applied) {
         let hash = short_hash(&shown.hash);
-        let made = age(shown.made, now);
+        let made = text::recent_age(shown.made, now);
         notes.push(LabelledNote::new("Plan", format!("{hash}, made {made}, not applied")));
     }
     notes.extend(last_job(world, now));

@@ -13,7 +13,6 @@ use crate::dashboard::state::world::World;
 use crate::log::{Finding, Severity};
 use crate::present::recovery::{finding, finding_label};
 use crate::present::text::{self, capitalized};
-use crate::terms::Timestamp;
 
 /// A paragraph with an optional label before it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -113,11 +112,6 @@ fn elapsed(ms: i64) -> String {
         ms @ 100..10_000 => format!("{}.{} s", ms / 1000, ms % 1000 / 100),
         ms => text::duration(ms / 1000),
     }
-}
-
-/// Returns an age that can end a sentence.
-fn age(then: Timestamp, now: Timestamp) -> String {
-    if now.0.saturating_sub(then.0) < 1000 { "just now".to_owned() } else { text::age(then, now) }
 }
 
 #[cfg(test)]

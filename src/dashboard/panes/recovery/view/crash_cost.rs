@@ -9,7 +9,7 @@ use ratatui::text::Span;
 use super::notes::TextBox;
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Rows, TableRow, Theme, size_bar};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, TableRow, Theme, size_bar, rows_of};
 use crate::dashboard::state::State;
 use crate::dashboard::verdict::wording::dir_label;
 use crate::plan::preflight::ASSUMED_RATES;
@@ -72,24 +72,23 @@ fn cells(state: &State, cost: &CrashCost) -> [String; 4] {
 pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let logs = &state.shown().logs;
     let ids = &state.view.table.digest.costliest;
-    let partition = |index: usize| logs.row(*ids.get(index)?);
-    let largest = partition(0).and_then(|row| row.startup_reads).unwrap_or(0);
+    let largest = ids.first().and_then(|&id| logs.row(id)?.startup_reads).unwrap_or(0);
     let has_titles = area.height > 2 || area.height > 1 && ids.len() == 1;
     let title = |title| if has_titles { title } else { "" };
     let mut columns = vec![Column::name(title("PARTITION"))];
     // Without titles, two sizes could not be told apart, so a low table leaves this one out.
     columns.extend(has_titles.then(|| Column::number("SIZE")));
     columns.extend([Column::flexible("", 4, u16::MAX), Column::number(title(COLUMN))]);
-    let row = |index: usize| {
-        let Some(row) = partition(index) else { return TableRow::new(Vec::new()) };
+    let rows = rows_of(&columns, ids, None, |&id| {
+        let Some(row) = logs.row(id) else { return TableRow::default() };
         let bytes = row.startup_reads.unwrap_or(0);
         let mut cells = vec![Cell::text(&row.dir_name, theme.text)];
         cells.extend(has_titles.then(|| Cell::text(row.bytes.map_or_default(text::bytes), theme.text)));
         cells.push(Cell::drawn(move |width| size_bar(bytes, largest, width, theme.bar, theme)));
         cells.push(Cell::text(text::bytes(bytes), theme.text));
         TableRow::new(cells)
-    };
+    });
     if !ids.is_empty() {
-        DataTable::default().render(&Rows { columns: &columns, len: ids.len(), cursor: None, row }, theme, area, buf);
+        DataTable::default().render(&rows, theme, area, buf);
     }
 }

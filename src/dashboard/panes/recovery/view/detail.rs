@@ -13,14 +13,12 @@ use ratatui::text::{Line, Span};
 
 use super::notes::{self, Viewport};
 use crate::dashboard::action::PaneId;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Rows, TableRow, Theme};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, TableRow, Theme, rows_of};
 use crate::dashboard::panes::recovery::state::detail::{BytesView, DetailItem, PartitionDetail};
 use crate::dashboard::panes::recovery::text::{LabelledNote, explain, loss_urgency, severity_urgency};
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::PartitionRow;
 use crate::dashboard::state::world::World;
-use crate::log::Finding;
-use crate::plan::SegmentSummary;
 use crate::present::{recovery, text};
 
 /// From this width on, the bytes stand beside the explanation.
@@ -76,19 +74,24 @@ impl DetailView {
             Column::number("SIZE").optional(2),
             Column::text("RESULT"),
         ];
-        let content = Rows {
-            columns: &columns,
-            len: items.len(),
-            cursor: Some(detail.cursor.min(items.len().saturating_sub(1))),
-            row: |index: usize| TableRow::new(cells(world, row, items.get(index).copied(), theme)),
-        };
+        let cursor = Some(detail.cursor.min(items.len().saturating_sub(1)));
+        let content = rows_of(&columns, &items, cursor, |&item| TableRow::new(cells(world, row, item, theme)));
         self.list.render(&content, theme, list, buf);
-        let explanation = Explanation::of(state, row, items.get(detail.cursor).copied());
-        self.render_text(state, &explanation, theme, bottom, buf);
+        self.render_text(state, row, theme, bottom, buf);
     }
 
-    fn render_text(&mut self, state: &State, text: &Explanation, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let detail = state.view.detail.as_ref().filter(|detail| detail.place(state.shown()).is_some());
+    /// Draws the text about the selected finding or segment.
+    fn render_text(&mut self, state: &State, row: &PartitionRow, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let world = state.shown();
+        let item = state.view.detail.as_ref().and_then(|detail| detail.selected(world));
+        let (title, mut explanation) = match item {
+            Some(DetailItem::Finding(finding)) => ("Finding", explain::partition_finding(world, row, finding)),
+            Some(DetailItem::Segment(segment)) => ("Segment", explain::segment(state, segment)),
+            None => ("Result", Vec::new()),
+        };
+        explanation.extend(explain::outcome(state, row));
+        let operations = explain::operations(world, row, item.and_then(DetailItem::file_name).as_deref());
+        let detail = state.view.detail.as_ref().filter(|detail| detail.place(world).is_some());
         let mut left = area;
         let mut right = None;
         if detail.is_some() && area.width >= WIDE {
@@ -96,12 +99,12 @@ impl DetailView {
             let [text, bytes] = Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(area);
             (left, right) = (text, Some(PaneFrame::titled("Bytes").render(theme, bytes, buf)));
         }
-        let inner = PaneFrame::titled(text.title).render(theme, left, buf);
+        let inner = PaneFrame::titled(title).render(theme, left, buf);
         let bytes = |width| detail.map(|detail| hex_lines(detail.bytes.as_ref(), theme, width));
         let parts = [
-            Some(notes::prose(&text.notes, theme).lines(inner.width)),
+            Some(notes::prose(&explanation, theme).lines(inner.width)),
             if right.is_none() { bytes(inner.width) } else { None },
-            Some(notes::prose(&text.operations, theme).lines(inner.width)),
+            Some(notes::prose(&operations, theme).lines(inner.width)),
         ];
         let parts: Vec<_> = parts.into_iter().flatten().filter(|part| !part.is_empty()).collect();
         let scroll = state.view.table.scroll;
@@ -114,70 +117,29 @@ impl DetailView {
     }
 }
 
-/// The text about the selected finding or segment.
-struct Explanation {
-    title: &'static str,
-    notes: Vec<LabelledNote>,
-    operations: Vec<LabelledNote>,
-}
-
-impl Explanation {
-    fn of(state: &State, row: &PartitionRow, item: Option<DetailItem>) -> Self {
-        let world = state.shown();
-        let (title, mut notes, file) = match (finding(row, item), segment(world, row, item)) {
-            (Some(finding), _) => ("Finding", explain::partition_finding(world, row, finding), finding.file.clone()),
-            (_, Some(segment)) => ("Segment", explain::segment(state, segment), Some(file_name(segment))),
-            (None, None) => ("Result", Vec::new(), None),
-        };
-        notes.extend(explain::outcome(state, row));
-        Self { title, notes, operations: explain::operations(world, row, file.as_deref()) }
-    }
-}
-
-fn finding(row: &PartitionRow, item: Option<DetailItem>) -> Option<&Finding> {
-    match item? {
-        DetailItem::Finding(index) => row.findings.get(index),
-        DetailItem::Segment(_) => None,
-    }
-}
-
-fn segment<'a>(world: &'a World, row: &PartitionRow, item: Option<DetailItem>) -> Option<&'a SegmentSummary> {
-    match item? {
-        DetailItem::Segment(index) => world.logs.planned(row)?.segments.get(index),
-        DetailItem::Finding(_) => None,
-    }
-}
-
-fn file_name(segment: &SegmentSummary) -> String {
-    format!("{:020}.log", segment.base_offset.0)
-}
-
-fn cells(world: &World, row: &PartitionRow, item: Option<DetailItem>, theme: &Theme) -> Vec<Cell<'static>> {
+fn cells(world: &World, row: &PartitionRow, item: DetailItem<'_>, theme: &Theme) -> Vec<Cell<'static>> {
     let plain = |text: String| Cell::text(text, theme.text);
-    if let Some(finding) = finding(row, item) {
-        let (label, style) = if explain::is_refetched(world, row, finding) {
-            (explain::REFETCHED, theme.warn)
-        } else {
-            let urgency = severity_urgency(finding.severity);
-            (recovery::severity_label(finding.severity), notes::style(urgency, theme))
-        };
-        let lost = (finding.lost_bytes > 0).then(|| format!("−{}", text::bytes(finding.lost_bytes)));
-        return vec![
-            Cell::text(label, style),
-            plain(finding.file.clone().unwrap_or_default()),
-            Cell::text(lost.unwrap_or_default(), style),
-            Cell::text(text::capitalized(&recovery::finding(finding)), style),
-        ];
+    let file = plain(item.file_name().unwrap_or_default());
+    match item {
+        DetailItem::Finding(finding) => {
+            let (label, style) = if explain::is_refetched(world, row, finding) {
+                (explain::REFETCHED, theme.warn)
+            } else {
+                (recovery::severity_label(finding.severity), notes::style(severity_urgency(finding.severity), theme))
+            };
+            let lost = (finding.lost_bytes > 0).then(|| format!("−{}", text::bytes(finding.lost_bytes)));
+            let result = Cell::text(text::capitalized(&recovery::finding(finding)), style);
+            vec![Cell::text(label, style), file, Cell::text(lost.unwrap_or_default(), style), result]
+        }
+        DetailItem::Segment(segment) => {
+            let result = match segment.valid_bytes.filter(|&valid| valid < segment.bytes) {
+                Some(valid) => Cell::text(format!("Valid up to byte {}", text::count(valid)), theme.warn),
+                None if segment.scanned => plain(text::plural(segment.records, "record", "records")),
+                None => plain("Not read".to_owned()),
+            };
+            vec![plain("Segment".to_owned()), file, plain(text::bytes(segment.bytes)), result]
+        }
     }
-    let Some(segment) = segment(world, row, item) else {
-        return Vec::new();
-    };
-    let result = match segment.valid_bytes.filter(|&valid| valid < segment.bytes) {
-        Some(valid) => Cell::text(format!("Valid up to byte {}", text::count(valid)), theme.warn),
-        None if segment.scanned => plain(text::plural(segment.records, "record", "records")),
-        None => plain("Not read".to_owned()),
-    };
-    vec![plain("Segment".to_owned()), plain(file_name(segment)), plain(text::bytes(segment.bytes)), result]
 }
 
 /// Returns the lines of the dump. The bytes from the position on are highlighted.

@@ -27,7 +27,6 @@ use crate::dashboard::state::logs::status::RowStatus;
 use crate::dashboard::state::world::World;
 use crate::observe::server_log::StartupPhase;
 use crate::plan::StopState;
-use crate::present::facts::BrokerRunState;
 use crate::present::text;
 
 /// The shortest and the longest sparkline in a line of text.
@@ -223,12 +222,9 @@ pub(super) fn render_chart(world: &World, theme: &Theme, area: Rect, buf: &mut B
 /// Draws one line for each log dir. If `area` is too low for that, it draws one line for all of them.
 pub(super) fn render_bars(world: &World, digest: &Digest, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let dirs = &world.logs.dirs;
-    let is_merged = dirs.len() > usize::from(area.height);
-    let activity = Activity::of(world).filter(|activity| match activity {
-        Activity::Startup(startup) => startup.has_logs_to_load(),
-        Activity::Preflight(_) | Activity::Scan(_) | Activity::Apply(_) => true,
-    });
-    let is_merged = is_merged || matches!(activity, Some(Activity::Preflight(_)));
+    let activity = Activity::of(world)
+        .filter(|activity| !matches!(activity, Activity::Startup(startup) if !startup.has_logs_to_load()));
+    let is_merged = dirs.len() > usize::from(area.height) || matches!(activity, Some(Activity::Preflight(_)));
     let is_startup = matches!(activity, Some(Activity::Startup(_)));
     let row = |index: usize| {
         let dir = if !is_merged || dirs.len() == 1 { dirs.get(index) } else { None };
@@ -300,14 +296,14 @@ fn is_offline(world: &World, dir: &DirRow) -> bool {
 
 /// Returns how the broker left a log dir. A running broker has no shutdown marker, so its absence means nothing then.
 fn shutdown_label(world: &World, dir: Option<&DirRow>) -> &'static str {
-    match (world.broker_state(), dir.map(|dir| dir.stop)) {
+    match dir.map(|dir| dir.stop) {
         _ if dir.is_some_and(|dir| world.is_offline(&dir.path)) => "offline",
-        (Some(BrokerRunState::Running { .. }), _) => "in use",
+        _ if world.is_broker_running() => "in use",
         _ if dir.is_some_and(|dir| world.logs.has_own_marker(&dir.path)) => "recovered",
-        (_, Some(Some(StopState::Clean))) => "clean shutdown",
-        (_, Some(Some(StopState::Unclean))) => "unclean shutdown",
-        (_, Some(None)) => "unreadable",
-        (_, None) => "",
+        Some(Some(StopState::Clean)) => "clean shutdown",
+        Some(Some(StopState::Unclean)) => "unclean shutdown",
+        Some(None) => "unreadable",
+        None => "",
     }
 }
 

@@ -57,7 +57,6 @@ const MIN_BOX_LINES: u16 = 5;
 /// The header and the rows that the table keeps before the lines above it get any.
 const MIN_TABLE_LINES: u16 = 4;
 
-/// Keys of the table of partitions.
 static TABLE_KEYS: [Binding; 10] = [
     binding(&[Enter], "Enter", "Show the findings and segments of the partition", act(Action::Enter)),
     binding(&[Char(' ')], "Space", "Mark or unmark the partition", act(Action::ToggleMark)),
@@ -71,7 +70,6 @@ static TABLE_KEYS: [Binding; 10] = [
     binding(&[Char('b')], "b", "Show the broker, its startups and the last job", act(Action::Choose('b'))),
 ];
 
-/// Keys of an open partition.
 static DETAIL_KEYS: [Binding; 4] = [
     binding(&[Esc], "Esc", "Go back to the table", act(Action::Back)),
     binding(&[Enter], "Enter", "Show the records of the finding, or the batches of the segment", act(Action::Enter)),
@@ -79,7 +77,6 @@ static DETAIL_KEYS: [Binding; 4] = [
     binding(&[Char('K')], "K", "Scroll the text up", act(Action::Choose('K'))),
 ];
 
-/// The keys of a page of text.
 static PAGE_KEYS: [Binding; 2] = [
     binding(&[Esc], "Esc", "Go back to the table", act(Action::Back)),
     binding(&[Char('b')], "b", "Show or close the broker's facts", act(Action::Choose('b'))),

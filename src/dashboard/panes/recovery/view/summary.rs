@@ -1,7 +1,5 @@
 //! Draws the Recovery pane's box on the overview: the progress of each log dir and the partitions that need attention.
 
-use std::sync::LazyLock;
-
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
@@ -27,10 +25,6 @@ const MAX_CHART: u16 = 6;
 const MAX_WANTED_ROWS: u16 = 12;
 const MAX_WANTED_GRID: u16 = 6;
 
-/// Colors do not change the height of a text, so any theme can measure it.
-static UNSTYLED: LazyLock<Theme> = LazyLock::new(|| Theme::built_in(false));
-
-#[derive(Debug, Default)]
 pub(crate) struct RecoverySummary;
 
 impl Summary for RecoverySummary {
@@ -39,8 +33,8 @@ impl Summary for RecoverySummary {
     }
 
     fn height(&self, state: &State, width: u16) -> Height {
-        let theme = &*UNSTYLED;
-        let head = Head::new(state, theme, width, u16::MAX, Trend::Inline);
+        // Colors do not change the height of a text.
+        let head = Head::new(state, &Theme::default(), width, u16::MAX, Trend::Inline);
         let rest = if head::has_trend(state.shown()) {
             MAX_CHART
         } else {
@@ -50,7 +44,7 @@ impl Summary for RecoverySummary {
         Height::new(2, wanted.max(3))
     }
 
-    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let world = state.shown();
         let digest = &state.view.table.digest;
         if digest.notable.is_empty()

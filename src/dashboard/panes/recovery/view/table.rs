@@ -16,8 +16,8 @@ use ratatui::text::Span;
 use super::{crash_cost, notes};
 use crate::dashboard::kit::view::canvas::{self, put};
 use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, Rows, SortOrder, TableRow, Theme, gauge, names};
-use crate::dashboard::kit::{Direction, minor_label};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, TableRow, Theme, gauge, names, rows_of};
+use crate::dashboard::kit::minor_label;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::recovery::state::progress::{self, Meter};
 use crate::dashboard::panes::recovery::state::{Digest, LogTable, RecoveryRow};
@@ -78,19 +78,12 @@ impl<'a> Listing<'a> {
         let has_header = self.view.is_some() || area.height > canvas::cells(self.entries.len()).min(3);
         let fields = self.fields(area.width);
         let columns: Vec<Column> = fields.iter().map(|&field| self.column(field, has_header)).collect();
-        let row = |index: usize| {
-            let entry = self.entries.get(index).copied().unwrap_or(RecoveryRow::Healthy);
+        let rows = rows_of(&columns, self.entries, self.view.and_then(LogTable::entry_cursor), |&entry| {
             let cells = fields.iter().map(|&field| self.cell(entry, field, area.width));
             let id = entry.row(&self.world.logs).map(|row| row.id);
             let is_marked = self.view.zip(id).is_some_and(|(view, id)| view.marks.contains(&id));
             TableRow::new(cells.collect()).marked(is_marked)
-        };
-        let rows = Rows {
-            columns: &columns,
-            len: self.entries.len(),
-            cursor: self.view.and_then(LogTable::entry_cursor),
-            row,
-        };
+        });
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -109,7 +102,7 @@ impl<'a> Listing<'a> {
             (Some(_), false) if !self.world.is_live() => vec![Name, Dir, State, Segments, Size, Loss, Finding],
             (Some(view), false) => {
                 let has_results =
-                    !self.digest.notable.is_empty() || matches!(view.sort, LogColumn::Offsets | LogColumn::Finding);
+                    !self.digest.notable.is_empty() || matches!(view.sort.column, LogColumn::Offsets | LogColumn::Finding);
                 let results = if has_results { &[Loss, Finding][..] } else { &[] };
                 [&[Name, Dir, State, Segments, Size, CrashCost], results].concat()
             }
@@ -145,12 +138,8 @@ impl<'a> Listing<'a> {
             }
             ListingColumn::Result => (Column::text(title("RESULT")), 0, None),
         };
-        match self.view.filter(|view| Some(view.sort) == sorts_by) {
-            Some(view) => {
-                let descends = view.sort.descends() == (view.direction == Direction::Natural);
-                let order = if descends { SortOrder::Descending } else { SortOrder::Ascending };
-                column.sorted(Some(order))
-            }
+        match self.view.zip(sorts_by).and_then(|(view, key)| view.sort.arrow(key)) {
+            Some(order) => column.sorted(Some(order)),
             None => column.optional(drop_order),
         }
     }
@@ -210,9 +199,8 @@ impl<'a> Listing<'a> {
             ListingColumn::TimeLeft => plain(meter().and_then(|meter: Meter| meter.seconds_left).map(text::duration)),
             ListingColumn::Loss if row.status() == RowStatus::Waiting => plain(None),
             ListingColumn::Loss if world.logs.is_refetched(row) => ("none: refetch".to_owned(), by_loss),
-            ListingColumn::Loss if row.status() == RowStatus::ToTrim && row.corrupt_records().is_some() => {
-                let count = text::count(row.corrupt_records().unwrap_or(0));
-                (format!("{count}+ records"), by_status)
+            ListingColumn::Loss if let (RowStatus::ToTrim, Some(count)) = (row.status(), row.corrupt_records()) => {
+                (format!("{}+ records", text::count(count)), by_status)
             }
             ListingColumn::Loss => (loss_label(world.logs.loss_of(row)).unwrap_or_default(), by_status),
             ListingColumn::Finding if width < WIDE_FINDING => plain(Some(row_finding_kind(row))),

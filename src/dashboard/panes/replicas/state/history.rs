@@ -30,16 +30,6 @@ pub(crate) enum LagSource {
     LastAnswer,
 }
 
-/// How far a replica is behind its leader.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Lag {
-    pub(crate) records: u64,
-    pub(crate) bytes: Option<u64>,
-    /// Whether `bytes` is a difference of sizes. Otherwise it comes from the leader's average record size.
-    pub(crate) has_exact_bytes: bool,
-    pub(crate) source: LagSource,
-}
-
 /// The newest values of one lag. A lag that was always zero takes no memory.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Series {
@@ -88,7 +78,7 @@ pub(crate) struct Track {
 #[derive(Debug, Clone, Default, PartialEq)]
 struct BrokerTrack {
     points: VecDeque<(Timestamp, u64)>,
-    lag: TotalLag,
+    lag: Lag,
     eta: Option<InSyncIn>,
     /// The time since which the estimate has been "never".
     never_since: Option<Timestamp>,
@@ -116,7 +106,7 @@ impl LagHistory {
         if adds_point {
             push_bounded(&mut self.times, facts.at);
         }
-        let mut totals: BTreeMap<i32, (TotalLag, Vec<&ReplicaRow>)> = BTreeMap::new();
+        let mut totals: BTreeMap<i32, (Lag, Vec<&ReplicaRow>)> = BTreeMap::new();
         let mut tracks = self.tracks.iter_mut();
         for replicas in facts.rows.chunk_by(|a, b| a.partition == b.partition) {
             let leader = replicas.iter().find(|row| row.is_leader());
@@ -126,7 +116,7 @@ impl LagHistory {
                     track.series.push(track.lag.map(|lag| lag.records));
                 }
                 let (total, rows) = totals.entry(row.broker).or_default();
-                total.add(track.lag);
+                total.add(Lag::of(track.lag));
                 rows.push(row);
             }
         }
@@ -179,7 +169,7 @@ impl LagHistory {
     }
 
     /// Returns the total lag of a broker and the time until all its replicas are in sync.
-    pub(crate) fn broker(&self, id: i32) -> (TotalLag, InSyncIn) {
+    pub(crate) fn broker(&self, id: i32) -> (Lag, InSyncIn) {
         let broker = self.brokers.get(&id);
         let eta = broker.and_then(|broker| broker.eta).unwrap_or(InSyncIn::Now);
         (broker.map_or_default(|broker| broker.lag), eta)
@@ -200,7 +190,7 @@ impl Track {
             records,
             bytes: row.lag_bytes,
             has_exact_bytes: row.has_exact_lag_bytes(),
-            source: LagSource::Answer,
+            ..Lag::default()
         });
         self.lag = measured.or_else(|| match facts.forecast(row) {
             // The replica fetches again from the offset at which it truncates.
@@ -220,11 +210,11 @@ fn infer_lag(leader: &ReplicaRow, end: Offset, source: LagSource) -> Option<Lag>
         let scaled = u128::from(leader.bytes?) * u128::from(records);
         u64::try_from(scaled.checked_div(after(leader.log_start?)?.into())?).ok()
     };
-    Some(Lag { records, bytes: if records == 0 { Some(0) } else { bytes() }, has_exact_bytes: false, source })
+    Some(Lag { records, bytes: if records == 0 { Some(0) } else { bytes() }, has_exact_bytes: false, source, unknown: 0 })
 }
 
 impl BrokerTrack {
-    fn update(&mut self, at: Timestamp, lag: TotalLag, rows: &[&ReplicaRow]) {
+    fn update(&mut self, at: Timestamp, lag: Lag, rows: &[&ReplicaRow]) {
         self.lag = lag;
         let eta = InSyncIn::of_all(rows.iter().copied());
         self.never_since = (eta == InSyncIn::Never).then(|| self.never_since.unwrap_or(at));
@@ -234,12 +224,13 @@ impl BrokerTrack {
     }
 }
 
-/// The lag of all replicas of a broker.
+/// How far a replica is behind its leader, or the sum of that for all replicas of a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct TotalLag {
+pub(crate) struct Lag {
     pub(crate) records: u64,
     /// The bytes of `records`, or `None` if the size of some is unknown.
     pub(crate) bytes: Option<u64>,
+    /// Whether `bytes` is a difference of sizes. Otherwise it comes from the leader's average record size.
     pub(crate) has_exact_bytes: bool,
     /// The weakest evidence in the sum.
     pub(crate) source: LagSource,
@@ -247,24 +238,19 @@ pub(crate) struct TotalLag {
     pub(crate) unknown: u64,
 }
 
-impl Default for TotalLag {
+impl Default for Lag {
     fn default() -> Self {
         Self { records: 0, bytes: Some(0), has_exact_bytes: true, source: LagSource::Answer, unknown: 0 }
     }
 }
 
-impl TotalLag {
-    pub(crate) fn of(lag: Option<Lag>) -> Self {
-        let mut total = Self::default();
-        total.add(lag);
-        total
+impl Lag {
+    pub(crate) fn of(lag: Option<Self>) -> Self {
+        lag.unwrap_or(Self { unknown: 1, ..Self::default() })
     }
 
-    pub(super) fn add(&mut self, lag: Option<Lag>) {
-        let Some(lag) = lag else {
-            self.unknown += 1;
-            return;
-        };
+    fn add(&mut self, lag: Self) {
+        self.unknown += lag.unknown;
         self.records = self.records.saturating_add(lag.records);
         self.bytes = self.bytes.zip(lag.bytes).map(|(a, b)| a.saturating_add(b));
         self.has_exact_bytes &= lag.has_exact_bytes;

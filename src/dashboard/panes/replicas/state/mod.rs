@@ -1,5 +1,4 @@
-//! What is known about the cluster: the last sample of the running cluster, and the leaders and ISRs in this host's
-//! copy of the metadata log.
+//! The last sample of the running cluster.
 //!
 //! The submodules keep the history of the samples, and the table that the Replicas pane makes of them.
 
@@ -10,7 +9,6 @@ use crate::observe::cluster::HiddenTopics;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::{Timestamp, TopicPartition};
 
-/// The known state of the running cluster.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ClusterView {
     /// The last successful sample.
@@ -23,22 +21,6 @@ pub struct ClusterView {
 
 /// The partition and the broker id of a replica.
 pub(crate) type ReplicaKey = (TopicPartition, i32);
-
-/// The leaders and ISRs that the metadata log on disk records. They are shown while no broker can be reached.
-#[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
-pub struct StoredReplicas {
-    /// The state as a sample without offsets, dated by the last metadata record.
-    pub(crate) facts: ClusterFacts,
-}
-
-impl StoredReplicas {
-    /// Extracts the state from `image`. `node_id` is the id of this host's broker.
-    #[cfg(test)]
-    pub fn new(image: &crate::metadata::MetadataImage, node_id: Option<i32>) -> Self {
-        Self { facts: ClusterFacts::of_image(image, None, node_id) }
-    }
-}
 
 #[cfg(test)]
 mod tests {
@@ -108,7 +90,7 @@ mod tests {
             let row = &facts.rows[*index];
             format!("{}:{}", row.partition, row.broker)
         };
-        table.order().iter().map(name).collect()
+        table.order.iter().map(name).collect()
     }
 
     #[test]

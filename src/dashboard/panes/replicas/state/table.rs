@@ -7,11 +7,9 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::history::{LagHistory, TotalLag, Track};
-use super::{ClusterView, ReplicaKey, StoredReplicas};
-use crate::dashboard::kit::{
-    Direction, Filter, MIN_FOLDED, RowFold, column_named, cursor, is_internal, is_minor, natural, sort_beside,
-};
+use super::history::{LagHistory, Lag, Track};
+use super::{ClusterView, ReplicaKey};
+use crate::dashboard::kit::{Filter, MIN_FOLDED, RowFold, column_named, cursor, is_internal, is_minor, natural, SortKey, Sort};
 use crate::observe::cluster::{BacklogMeter, InSyncIn, LagCause, ReplicaRow};
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
 use crate::terms::Order;
@@ -53,10 +51,10 @@ impl ReplicaListScope {
     }
 }
 
-/// What the pane shows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum ReplicaPage {
     /// One row for each broker, and a preview of the selected broker's replicas.
+    #[default]
     Brokers,
     /// The replicas on one broker.
     Broker(i32),
@@ -65,7 +63,7 @@ pub(crate) enum ReplicaPage {
 }
 
 /// A column of the list of replicas, from left to right.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum ReplicaColumn {
     Partition,
     Leader,
@@ -79,7 +77,28 @@ pub enum ReplicaColumn {
     /// The time until the replica is in sync.
     InSyncIn,
     /// The most important fact about the replica.
+    #[default]
     Note,
+}
+
+impl SortKey for ReplicaColumn {
+    fn title(self) -> &'static str {
+        match self {
+            Self::Partition => "PARTITION",
+            Self::Leader => "LEADER",
+            Self::Isr => "ISR",
+            Self::Replica => "BROKER",
+            Self::LagRecords => "RECORDS",
+            Self::LagBytes => "LAG",
+            Self::Rate => "RATE",
+            Self::InSyncIn => "ETA",
+            Self::Note => "STATUS",
+        }
+    }
+
+    fn descends(self) -> bool {
+        matches!(self, Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note)
+    }
 }
 
 impl ReplicaColumn {
@@ -95,28 +114,9 @@ impl ReplicaColumn {
         Self::Note,
     ];
 
-    pub(crate) fn title(self) -> &'static str {
-        match self {
-            Self::Partition => "PARTITION",
-            Self::Leader => "LEADER",
-            Self::Isr => "ISR",
-            Self::Replica => "BROKER",
-            Self::LagRecords => "RECORDS",
-            Self::LagBytes => "LAG",
-            Self::Rate => "RATE",
-            Self::InSyncIn => "ETA",
-            Self::Note => "STATUS",
-        }
-    }
-
-    /// Returns whether the column sorts in descending order by default.
-    pub(crate) fn descends(self) -> bool {
-        matches!(self, Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note)
-    }
-
     /// Returns the column whose name starts with `name`, ignoring case.
     pub fn parse(name: &str) -> Option<Self> {
-        column_named(Self::ALL, name, Self::title)
+        column_named(&Self::ALL, name)
     }
 
     /// Compares two replicas in the column's default direction. The caller orders ties by name.
@@ -143,13 +143,11 @@ impl ReplicaColumn {
     }
 }
 
-/// The view of the Replicas pane.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct ReplicaTable {
     pub scope: ReplicaListScope,
-    /// The column that decides the order. Replicas outside the ISR always come first.
-    pub sort: ReplicaColumn,
-    pub direction: Direction,
+    /// Replicas outside the ISR come first in any order.
+    pub sort: Sort<ReplicaColumn>,
     /// The filter on partition names.
     pub filter: Filter,
     /// Estimates the samples of a recording, which may come from a release that measured each replica alone.
@@ -162,53 +160,25 @@ pub struct ReplicaTable {
     /// The cursor's place in `order`.
     place: usize,
     /// The indexes of the shown rows.
-    order: Vec<usize>,
+    pub(crate) order: Vec<usize>,
     /// On the page of brokers: the order of each broker's rows, so that moving the cursor sorts nothing.
     orders_by_broker: BTreeMap<i32, Vec<usize>>,
-    worst: Vec<usize>,
+    /// The indexes of the replicas most in need of attention, whatever the page and the filter.
+    pub(crate) worst: Vec<usize>,
     fold: RowFold,
     /// For each broker, the replicas of empty and internal partitions that the list leaves out.
     folded: BTreeMap<i32, u64>,
-    history: LagHistory,
-    summary: ClusterSummary,
-    stored: Option<Arc<StoredReplicas>>,
-    stale: bool,
-}
-
-impl Default for ReplicaTable {
-    fn default() -> Self {
-        Self {
-            scope: ReplicaListScope::default(),
-            sort: ReplicaColumn::Note,
-            direction: Direction::Natural,
-            filter: Filter::default(),
-            replayed: BacklogMeter::default(),
-            page: ReplicaPage::Brokers,
-            pinned_broker: None,
-            pinned: None,
-            place: 0,
-            order: Vec::new(),
-            orders_by_broker: BTreeMap::new(),
-            worst: Vec::new(),
-            fold: RowFold::Closed,
-            folded: BTreeMap::new(),
-            history: LagHistory::default(),
-            summary: ClusterSummary::default(),
-            stored: None,
-            stale: true,
-        }
-    }
+    pub(crate) history: LagHistory,
+    pub(crate) summary: ClusterSummary,
+    /// The leaders and ISRs in the metadata log on disk, as a sample without offsets. It is shown until a broker answers.
+    stored: Option<Arc<ClusterFacts>>,
+    is_fresh: bool,
 }
 
 impl ReplicaTable {
     /// Marks the order as stale. The next [`ReplicaTable::refresh`] rebuilds it.
     pub(crate) fn touch(&mut self) {
-        self.stale = true;
-    }
-
-    /// Returns the indexes of the shown rows, in order.
-    pub(crate) fn order(&self) -> &[usize] {
-        &self.order
+        self.is_fresh = false;
     }
 
     /// Returns the cursor's place in the order and the index of its row.
@@ -226,26 +196,12 @@ impl ReplicaTable {
         }
     }
 
-    pub(crate) fn summary(&self) -> &ClusterSummary {
-        &self.summary
-    }
-
-    pub(crate) fn history(&self) -> &LagHistory {
-        &self.history
-    }
-
-    /// Returns the indexes of the replicas most in need of attention, whatever the page and the filter.
-    pub(crate) fn worst(&self) -> &[usize] {
-        &self.worst
-    }
-
     /// Returns the newest sample, or else the state on disk.
     pub(crate) fn facts<'a>(&'a self, cluster: &'a ClusterView) -> Option<&'a ClusterFacts> {
-        let stored = self.stored.as_deref().map(|stored| &stored.facts);
-        cluster.facts.as_ref().or(stored)
+        cluster.facts.as_ref().or(self.stored.as_deref())
     }
 
-    pub(crate) fn set_stored(&mut self, stored: Arc<StoredReplicas>) {
+    pub(crate) fn set_stored(&mut self, stored: Arc<ClusterFacts>) {
         self.stored = Some(stored);
         self.touch();
     }
@@ -262,15 +218,14 @@ impl ReplicaTable {
 
     /// Rebuilds the figures and the order if they are stale.
     pub fn refresh(&mut self, cluster: &ClusterView) {
-        if !std::mem::take(&mut self.stale) {
+        if std::mem::replace(&mut self.is_fresh, true) {
             return;
         }
         if cluster.facts.is_some() {
             self.stored = None;
         }
         let stored = self.stored.clone();
-        let stored = stored.as_deref().map(|stored| &stored.facts);
-        let Some(facts) = cluster.facts.as_ref().or(stored) else {
+        let Some(facts) = cluster.facts.as_ref().or(stored.as_deref()) else {
             self.order.clear();
             self.orders_by_broker.clear();
             self.worst.clear();
@@ -297,9 +252,9 @@ impl ReplicaTable {
             Some((index, replica))
         };
         let all = facts.rows.iter().zip(ranks).enumerate().filter_map(replica);
-        let sorted = |mut rows: Vec<(usize, SortableReplica<'_>)>, column: ReplicaColumn, direction: Direction| {
+        let sorted = |mut rows: Vec<(usize, SortableReplica<'_>)>, sort: Sort<ReplicaColumn>| {
             rows.sort_unstable_by(|(_, a), (_, b)| {
-                let by_column = direction.apply(column.compare(*a, *b));
+                let by_column = sort.direction.apply(sort.column.compare(*a, *b));
                 let by_name = (a.name_rank, a.row.broker).cmp(&(b.name_rank, b.row.broker));
                 let by_state = is_behind(b.row).cmp(&is_behind(a.row));
                 by_state.then(by_column).then(by_name)
@@ -312,9 +267,9 @@ impl ReplicaTable {
             ReplicaPage::Broker(id) => replica.row.broker == id && self.matches_filter(replica.row),
             ReplicaPage::List => self.scope.contains(replica.row, facts.node_id) && self.matches_filter(replica.row),
         });
-        let order = sorted(shown.collect(), self.sort, self.direction);
+        let order = sorted(shown.collect(), self.sort);
         let problems = all.filter(|(_, replica)| is_behind(replica.row));
-        self.worst = sorted(problems.collect(), ReplicaColumn::Note, Direction::Natural);
+        self.worst = sorted(problems.collect(), Sort::default());
         self.worst.truncate(MAX_WORST);
         self.order = order;
         self.fold_minor(facts);
@@ -332,8 +287,7 @@ impl ReplicaTable {
     /// Removes the empty and internal partitions that have no problem from the default order, unless they are all there is.
     fn fold_minor(&mut self, facts: &ClusterFacts) {
         self.folded.clear();
-        let is_default = (self.sort, self.direction) == (ReplicaColumn::Note, Direction::Natural);
-        if self.fold == RowFold::Open || !is_default || self.filter.is_active() {
+        if self.fold == RowFold::Open || self.sort != Sort::default() || self.filter.is_active() {
             return;
         }
         let is_folded = |index: &usize| {
@@ -442,13 +396,6 @@ impl ReplicaTable {
         }
     }
 
-    /// Sorts by the column `step` places to the right.
-    pub(crate) fn sort_beside(&mut self, step: isize) {
-        (self.sort, self.direction) = sort_beside(&ReplicaColumn::ALL, self.sort, step);
-        self.touch();
-    }
-
-    /// Opens the list of the selected broker's replicas.
     pub(crate) fn enter(&mut self) {
         if let (ReplicaPage::Brokers, Some((_, broker))) = (self.page(), self.selected_broker()) {
             let id = broker.id;
@@ -457,7 +404,6 @@ impl ReplicaTable {
         }
     }
 
-    /// Opens the list of the replicas in the scope.
     pub(crate) fn open_list(&mut self) {
         self.page = ReplicaPage::List;
         self.touch();
@@ -560,7 +506,7 @@ pub(crate) struct BrokerSummary {
     pub(crate) failure: Option<String>,
     pub(crate) replicas: u64,
     pub(crate) in_sync: u64,
-    pub(crate) lag: TotalLag,
+    pub(crate) lag: Lag,
     /// The time until all its replicas are in sync.
     pub(crate) eta: InSyncIn,
     /// The lowest replication throttle on its lagging replicas, in bytes per second.

@@ -22,16 +22,12 @@ use ratatui::symbols::Marker;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Axis, Block, Borders, Chart, Dataset, GraphType, Padding, Widget as _};
 
-use self::notes::sort_order;
-use super::state::history::{Points, TotalLag};
+use super::state::history::{Points, Lag};
 use super::state::table::{BrokerSummary, BrokerSyncState, ReplicaColumn, ReplicaListScope, ReplicaPage, ReplicaTable};
 use super::text::{ShownSample, connection, freshness, lag_count, lag_size};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::fold_line;
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, canvas, cells, gauge, sparkline,
-    thin_line, with_keys,
-};
+use crate::dashboard::kit::{fold_line, SortKey};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, canvas, cells, gauge, sparkline, thin_line, with_keys, split_frames, rows_of};
 use crate::dashboard::screen::keymap::{
     self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, QUERY_BROKERS, REVERSE_ORDER, act, binding,
 };
@@ -70,7 +66,6 @@ static KEYS: [Binding; 10] = [
     QUERY_BROKERS,
 ];
 
-/// The Replicas pane.
 #[derive(Debug, Default)]
 pub(crate) struct ReplicasPane {
     brokers: DataTable,
@@ -144,7 +139,7 @@ impl ReplicasPane {
         // The height changes in steps, so that a line more or less of text rarely moves the frame below.
         let used = if area.height > 24 { used.next_multiple_of(3) } else { used };
         let previewed = if area.height.saturating_sub(used) >= MIN_TABLE_HEIGHT { selected } else { None };
-        let [upper, lower] = notes::split_frames(area, previewed.map_or(area.height, |_| used));
+        let [upper, lower] = split_frames(area, previewed.map_or(area.height, |_| used));
         let inner = frame.render(theme, upper, buf);
         if let Some((_, broker)) = previewed {
             render_broker(tables, broker.id, lower, buf);
@@ -168,7 +163,7 @@ impl ReplicasPane {
             return;
         };
         let text = sample.replica_notes(index);
-        let points = view.history().replica_points(index);
+        let points = view.history.replica_points(index);
         let width = PaneFrame::inner_width(area.width);
         let prose = notes::prose(&text, theme);
         let half = (width / 2).saturating_sub(2);
@@ -185,16 +180,16 @@ impl ReplicasPane {
             (false, _) => text_height.saturating_add(MIN_CHART_HEIGHT).max(area.height / 2),
         };
         let table_height = available.saturating_sub(wanted).max(MIN_TABLE_HEIGHT);
-        let table_height = table_height.min(cells(view.order().len() + 1 + usize::from(view.folded() > 0)));
-        let [upper, lower] = notes::split_frames(area, table_height.saturating_add(2));
+        let table_height = table_height.min(cells(view.order.len() + 1 + usize::from(view.folded() > 0)));
+        let [upper, lower] = split_frames(area, table_height.saturating_add(2));
 
         let inner = frame.render(theme, upper, buf);
-        let position = format!("{} of {}", count(place as u64 + 1), count(view.order().len() as u64));
+        let position = format!("{} of {}", count(place as u64 + 1), count(view.order.len() as u64));
         let detail = PaneFrame::titled(format!("{} on broker {}", row.partition, row.broker))
             .headline(Span::styled(position, theme.text))
             .render(theme, lower, buf);
         let list = ReplicaList {
-            indexes: view.order(),
+            indexes: &view.order,
             cursor: Some(place),
             is_of_one_broker: matches!(view.page(), ReplicaPage::Broker(_)),
         };
@@ -220,7 +215,7 @@ fn render_fold(view: &ReplicaTable, indent: u16, theme: &Theme, area: Rect, buf:
     if view.folded() == 0 || area.height < 3 {
         return area;
     }
-    let rows = cells(view.order().len() + 1).min(area.height - 1);
+    let rows = cells(view.order.len() + 1).min(area.height - 1);
     let [list, line] = Layout::vertical([rows, 1].map(Constraint::Length)).areas(area);
     Prose::default().line(with_keys(&fold_line(view.folded()), theme)).render(line.inner(Margin::new(indent, 0)), buf);
     list
@@ -230,11 +225,11 @@ fn render_fold(view: &ReplicaTable, indent: u16, theme: &Theme, area: Rect, buf:
 fn render_broker(tables: ReplicaTables<'_>, id: i32, area: Rect, buf: &mut Buffer) {
     let ReplicaTables { sample, theme } = tables;
     let view = &sample.state.view.replicas;
-    let partitions = plural(view.order().len() as u64 + view.folded(), "partition", "partitions");
+    let partitions = plural(view.order.len() as u64 + view.folded(), "partition", "partitions");
     let inner = PaneFrame::titled(format!("Broker {id}"))
         .headline(Span::styled(partitions, theme.text))
         .render(theme, area, buf);
-    let points = view.history().broker_points(id);
+    let points = view.history.broker_points(id);
     let [list, graph] = if !has_lag(&points) || inner.height < MIN_CHART_HEIGHT {
         [inner, Rect::ZERO]
     } else if inner.width >= SIDE_BY_SIDE {
@@ -244,7 +239,7 @@ fn render_broker(tables: ReplicaTables<'_>, id: i32, area: Rect, buf: &mut Buffe
     } else {
         [inner, Rect::ZERO]
     };
-    let preview = ReplicaList { indexes: view.order(), cursor: None, is_of_one_broker: true };
+    let preview = ReplicaList { indexes: &view.order, cursor: None, is_of_one_broker: true };
     let list = render_fold(view, 0, theme, list, buf);
     tables.replicas(&mut DataTable::default(), preview, list, buf);
     if !graph.is_empty() {
@@ -263,7 +258,6 @@ struct ReplicaList<'a> {
     is_of_one_broker: bool,
 }
 
-/// Draws the tables of a sample.
 #[derive(Clone, Copy)]
 struct ReplicaTables<'a> {
     sample: ShownSample<'a>,
@@ -283,9 +277,7 @@ impl<'a> ReplicaTables<'a> {
             Column::flexible("TREND", 5, 40).optional(2),
             Column::number("    ETA").optional(1),
         ];
-        let brokers = &self.sample.summary.brokers;
-        let row = |index: usize| TableRow::new(brokers.get(index).map_or_default(|broker| self.broker(broker)));
-        let rows = Rows { columns: &columns, len: brokers.len(), cursor, row };
+        let rows = rows_of(&columns, &self.sample.summary.brokers, cursor, |broker| TableRow::new(self.broker(broker)));
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -307,7 +299,7 @@ impl<'a> ReplicaTables<'a> {
         } else {
             (broker.in_sync, format!("{}/{}", count(broker.in_sync), count(replicas)))
         };
-        let points = sample.state.view.replicas.history().broker_points(broker.id);
+        let points = sample.state.view.replicas.history.broker_points(broker.id);
         vec![
             name,
             notes::cell(sample.broker_label(broker), theme),
@@ -322,7 +314,7 @@ impl<'a> ReplicaTables<'a> {
 
     fn replicas(self, table: &mut DataTable, list: ReplicaList<'_>, area: Rect, buf: &mut Buffer) {
         let view = &self.sample.state.view.replicas;
-        let sort = list.cursor.map(|_| view.sort);
+        let sort = list.cursor.map(|_| view.sort.column);
         // `None` is the trend, which cannot be sorted by.
         let mut kinds: Vec<Option<ReplicaColumn>> = ReplicaColumn::ALL.map(Some).into();
         kinds.insert(6, None);
@@ -331,16 +323,13 @@ impl<'a> ReplicaTables<'a> {
         }
         let column = |kind: &Option<ReplicaColumn>| match *kind {
             None => Column::flexible("TREND", 8, 32).optional(6),
-            Some(kind) if Some(kind) == sort => column(kind).sorted(Some(sort_order(kind.descends(), view.direction))),
+            Some(kind) if Some(kind) == sort => column(kind).sorted(view.sort.arrow(kind)),
             Some(kind) => column(kind).optional(self.drop_order(kind)),
         };
         let columns: Vec<Column> = kinds.iter().map(column).collect();
-        let row = |place: usize| {
-            let index = list.indexes.get(place);
-            let cells = kinds.iter().filter_map(|kind| self.cell(*index?, *kind));
-            TableRow::new(cells.collect())
-        };
-        let rows = Rows { columns: &columns, len: list.indexes.len(), cursor: list.cursor, row };
+        let rows = rows_of(&columns, list.indexes, list.cursor, |&index| {
+            TableRow::new(kinds.iter().filter_map(|kind| self.cell(index, *kind)).collect())
+        });
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -360,10 +349,10 @@ impl<'a> ReplicaTables<'a> {
 
     fn cell(self, index: usize, kind: Option<ReplicaColumn>) -> Option<Cell<'a>> {
         let Self { sample, theme } = self;
-        let history = sample.state.view.replicas.history();
+        let history = &sample.state.view.replicas.history;
         let row = sample.facts.rows.get(index)?;
         let track = history.track(index)?;
-        let lag = TotalLag::of(track.lag);
+        let lag = Lag::of(track.lag);
         let (style, trend) = match row.in_sync_in {
             InSyncIn::Now => (theme.text, theme.good),
             _ => (theme.warn, theme.warn),

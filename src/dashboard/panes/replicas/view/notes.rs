@@ -7,8 +7,8 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use crate::dashboard::action::Action;
-use crate::dashboard::kit::view::{Cell, Prose, SortOrder, Theme, with_keys};
-use crate::dashboard::kit::{Direction, Filter};
+use crate::dashboard::kit::view::{Cell, Prose, Theme, with_keys};
+use crate::dashboard::kit::Filter;
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::screen::keymap::{Binding, act, binding};
 
@@ -63,17 +63,4 @@ pub(crate) fn render(notes: &[TonedText], theme: &Theme, area: Rect, buf: &mut B
 /// Returns a frame's title with the filter that is in effect.
 pub(crate) fn with_filter(title: String, filter: &Filter) -> String {
     if filter.is_active() { format!("{title} /{}/", filter.text()) } else { title }
-}
-
-/// Returns the arrow of the sort column. `descends` is the column's default direction.
-pub(crate) fn sort_order(descends: bool, direction: Direction) -> SortOrder {
-    if descends == (direction == Direction::Natural) { SortOrder::Descending } else { SortOrder::Ascending }
-}
-
-/// Divides `area` into two frames that share a border. The upper one is `height` lines high.
-pub(crate) fn split_frames(area: Rect, height: u16) -> [Rect; 2] {
-    let height = height.min(area.height);
-    let shared = height.saturating_sub(1);
-    let lower = Rect::new(area.x, area.y + shared, area.width, area.height - shared);
-    [Rect { height, ..area }, lower]
 }

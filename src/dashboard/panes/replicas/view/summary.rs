@@ -20,7 +20,6 @@ const SIDE_BY_SIDE: u16 = 88;
 /// The width of the sparkline in the line of a broker.
 const TREND_WIDTH: u16 = 16;
 
-#[derive(Debug, Default)]
 pub(crate) struct ReplicasSummary;
 
 impl Summary for ReplicasSummary {
@@ -40,7 +39,7 @@ impl Summary for ReplicasSummary {
             None => lines(&status(state)),
             Some(sample) => {
                 let text = lines(&status(state)) + lines(&sentences(sample));
-                let below = match cells(state.view.replicas.worst().len()) {
+                let below = match cells(state.view.replicas.worst.len()) {
                     0 if !sample.is_current() || charted(sample).is_none() => 0,
                     0 => 1 + CHART_HEIGHT,
                     rows if width >= SIDE_BY_SIDE => 1 + (rows + 1).max(CHART_HEIGHT),
@@ -57,7 +56,7 @@ impl Summary for ReplicasSummary {
         }
     }
 
-    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let Some(sample) = ShownSample::of(state) else {
             render_whole(&status(state), theme, area, buf);
             return;
@@ -122,7 +121,7 @@ fn render_compact(ReplicaTables { sample, theme }: ReplicaTables<'_>, area: Rect
     let shown = troubled.len().min(area.height.saturating_sub(1).max(1).into());
     let row = |index: usize| {
         let cells = troubled.get(index).map(|broker| {
-            let points = sample.state.view.replicas.history().broker_points(broker.id);
+            let points = sample.state.view.replicas.history.broker_points(broker.id);
             let more = match troubled.len() - shown {
                 hidden @ 1.. if index + 1 == shown => format!("+{hidden} more"),
                 _ => String::new(),
@@ -151,7 +150,7 @@ fn render_compact(ReplicaTables { sample, theme }: ReplicaTables<'_>, area: Rect
 fn charted(sample: ShownSample<'_>) -> Option<(i32, Points)> {
     let local = sample.summary.brokers.iter().find(|broker| broker.is_local);
     let broker = sample.summary.troubled().first().copied().or(local)?;
-    let points = sample.state.view.replicas.history().broker_points(broker.id);
+    let points = sample.state.view.replicas.history.broker_points(broker.id);
     view::has_lag(&points).then_some((broker.id, points))
 }
 
@@ -161,8 +160,8 @@ fn render_pictures(tables: ReplicaTables<'_>, area: Rect, buf: &mut Buffer) {
     let view = &sample.state.view.replicas;
     let troubled = sample.summary.troubled();
     let points = if area.height >= view::MIN_CHART_HEIGHT { charted(sample) } else { None };
-    let list_height = cells(view.worst().len() + 1);
-    let [list, graph] = match (view.worst(), &points) {
+    let list_height = cells(view.worst.len() + 1);
+    let [list, graph] = match (view.worst.as_slice(), &points) {
         ([], _) => [Rect::ZERO, area],
         (_, Some(_)) if area.width >= SIDE_BY_SIDE => {
             Layout::horizontal([Constraint::Fill(1); 2]).spacing(3).areas(area)
@@ -173,8 +172,8 @@ fn render_pictures(tables: ReplicaTables<'_>, area: Rect, buf: &mut Buffer) {
         }
         _ => [area, Rect::ZERO],
     };
-    if list.height >= list_height.min(3) && !view.worst().is_empty() {
-        let worst = ReplicaList { indexes: view.worst(), cursor: None, is_of_one_broker: troubled.len() == 1 };
+    if list.height >= list_height.min(3) && !view.worst.is_empty() {
+        let worst = ReplicaList { indexes: &view.worst, cursor: None, is_of_one_broker: troubled.len() == 1 };
         tables.replicas(&mut DataTable::default(), worst, list, buf);
     }
     if !graph.is_empty()

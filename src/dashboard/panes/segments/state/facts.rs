@@ -36,7 +36,6 @@ pub enum MapScale {
     Time,
 }
 
-/// A row of the host map.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum HostRow {
     /// A topic, by its index in [`Judged::topics`].
@@ -52,7 +51,6 @@ pub enum HostKey {
     Log(LogKey),
 }
 
-/// The verdicts on all partitions.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Judged {
     /// The verdicts on each partition, in the order of the facts.

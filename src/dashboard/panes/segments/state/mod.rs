@@ -14,7 +14,7 @@ use std::sync::Arc;
 use self::facts::{HostKey, HostRow, Judged, LogKey, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys};
 use self::map::SegmentMarks;
 use self::outlook::{LimitsImpact, RetentionOutlook};
-use crate::dashboard::forms::retention::state::{RetentionForm, WhatIfEdit};
+use crate::dashboard::forms::retention::state::RetentionForm;
 use crate::dashboard::kit::{Filter, RowFold};
 use crate::plan::cleanup::BackupVolume;
 use crate::plan::retention::compacted_size::{CompactedSize, KeyBytes};
@@ -38,7 +38,6 @@ pub(crate) struct LastRead {
     pub(crate) is_outdated: bool,
 }
 
-/// The state of the Segments pane.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "a running read and stale rows are independent")]
 pub struct SegmentsView {
@@ -46,13 +45,9 @@ pub struct SegmentsView {
     pub open: Option<LogKey>,
     /// The topic whose partitions are listed. `None` lists the topics.
     pub unfolded: Option<String>,
-    /// The selected row of the host map.
     pub host_selected: Option<HostKey>,
-    /// The selected row of the open partition.
     pub selected: Option<SegmentKey>,
     pub scale: MapScale,
-    /// The limits that are tried.
-    pub what_if: WhatIfEdit,
     pub is_reading: bool,
     /// The reason why the last read failed.
     pub error: Option<String>,
@@ -74,7 +69,6 @@ pub struct SegmentsView {
     /// The outlook under the current settings, whatever is tried.
     pub(super) actual: RetentionOutlook,
     tried: Option<RetentionOutlook>,
-    /// The rows of the host map.
     pub(super) rows: Vec<HostRow>,
     fold: RowFold,
     /// The empty and internal partitions that `rows` leaves out.
@@ -83,7 +77,6 @@ pub struct SegmentsView {
 }
 
 impl SegmentsView {
-    /// Marks the verdicts and the rows as outdated.
     pub(crate) fn touch(&mut self) {
         self.is_stale = true;
     }
@@ -120,7 +113,6 @@ impl SegmentsView {
     /// Forgets the limits of a submitted form, so that no later action offers them.
     pub(crate) fn on_plan_applied(&mut self) {
         if self.submitted.take().is_some() {
-            self.what_if = WhatIfEdit::default();
             self.touch();
         }
     }
@@ -162,9 +154,8 @@ impl SegmentsView {
         }
         self.actual.mark(&facts.host, &self.marks, &self.growing);
         if let Some(form) = &mut self.form {
-            let (limits, _) = self.what_if.wish();
             let covers = |partition: &TopicPartition| form.covers(partition);
-            let mut tried = RetentionOutlook::new(&facts.host, limits, &covers);
+            let mut tried = RetentionOutlook::new(&facts.host, form.limits(), &covers);
             tried.mark(&facts.host, &self.marks, &self.growing);
             form.impact = LimitsImpact::new(&facts.host, &covers, &self.actual, &tried);
             form.propose_backup(self.backup_place.as_ref());
@@ -198,10 +189,9 @@ impl SegmentsView {
 
     /// Checks whether the pane shows tried limits instead of the current settings.
     pub(crate) fn is_preview(&self) -> bool {
-        self.tried.is_some() && !self.what_if.wish().0.is_empty()
+        self.tried.is_some() && !self.tried_limits().is_empty()
     }
 
-    /// Returns the verdicts that the pane shows.
     pub(crate) fn judged(&self) -> &Judged {
         &self.outlook().judged
     }
@@ -273,9 +263,23 @@ impl SegmentsView {
         }
     }
 
+    fn last_form(&self) -> Option<&RetentionForm> {
+        self.form.as_ref().or(self.submitted.as_ref())
+    }
+
+    pub(crate) fn tried_limits(&self) -> WhatIf {
+        self.last_form().map_or_default(RetentionForm::limits)
+    }
+
+    /// Returns the tried limits, if there are any and none is invalid.
+    pub(crate) fn valid_limits(&self) -> Option<WhatIf> {
+        let limits = self.last_form().filter(|form| !form.has_invalid_limit())?.limits();
+        (!limits.is_empty()).then_some(limits)
+    }
+
     /// Returns the partitions that the tried limits apply to.
     pub fn scope(&self, facts: &RetentionFacts) -> WhatIfScope {
-        if let Some(form) = self.form.as_ref().or(self.submitted.as_ref()) {
+        if let Some(form) = self.last_form() {
             return form.scope.clone();
         }
         match self.selected_log(facts) {
@@ -286,15 +290,13 @@ impl SegmentsView {
 
     /// Returns the topics that the tried limits apply to beside [`Self::scope`].
     pub(crate) fn more_topics(&self) -> &[String] {
-        self.form.as_ref().or(self.submitted.as_ref()).map_or(&[], |form| form.more_topics.as_slice())
+        self.last_form().map_or(&[], |form| form.more_topics.as_slice())
     }
 
-    /// Returns the open partition and its index.
     pub(crate) fn open_log<'a>(&self, facts: &'a RetentionFacts) -> Option<(usize, &'a RetainedLog)> {
         find(facts, self.open.as_ref()?)
     }
 
-    /// Returns the index of the selected row of the host map.
     pub(crate) fn host_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
         let row = self.selected_row(facts)?;
         self.rows.iter().position(|candidate| *candidate == row)

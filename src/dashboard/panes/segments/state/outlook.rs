@@ -22,7 +22,6 @@ use crate::terms::{Order, TopicPartition};
 /// The overview lists a host with more partitions than this by topic.
 const MAX_PARTITION_ROWS: usize = 100;
 
-/// What retention does on a host.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RetentionOutlook {
     pub(crate) judged: Judged,
@@ -158,7 +157,6 @@ impl RetentionOutlook {
         matches!(self.ranked.first(), Some(HostRow::Topic(_)))
     }
 
-    /// Returns the topic of a row.
     pub(crate) fn topic<'a>(&'a self, host: &'a HostRetention, row: &HostRow) -> Option<&'a str> {
         Some(match *row {
             HostRow::Topic(number) => self.judged.topics.get(number)?.topic.as_str(),

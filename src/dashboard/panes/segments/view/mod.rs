@@ -30,9 +30,7 @@ use super::state::outlook::RetentionOutlook;
 use super::text::torn_bytes;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::fold_line;
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, cells, names, with_keys,
-};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, names, with_keys, rows_of};
 use crate::dashboard::panes::segments;
 use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
@@ -62,7 +60,6 @@ static KEYS: [Binding; 10] = [
     binding(&[KeyCode::Char('C')], "C", "Show the advised steps with their commands", act(Action::Choose('C'))),
 ];
 
-/// The Segments pane.
 #[derive(Debug, Default)]
 pub(crate) struct SegmentsPane {
     host: DataTable,
@@ -154,7 +151,6 @@ impl<'a> HostMap<'a> {
         Self { state, facts, theme, outlook, rows: &outlook.ranked, lists_topics: outlook.is_by_topic(), writes: None }
     }
 
-    /// Draws the full pane.
     fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let view = &self.state.view.segments;
         let theme = self.theme;
@@ -284,12 +280,8 @@ impl<'a> HostMap<'a> {
             return;
         }
         let has_titles = has_titles(area.height, self.rows.len());
-        let rows = Rows {
-            columns: &self.columns(has_titles, area.width),
-            len: self.rows.len(),
-            cursor,
-            row: |index| self.row(index, has_titles),
-        };
+        let columns = self.columns(has_titles, area.width);
+        let rows = rows_of(&columns, self.rows, cursor, |row| self.row(row, has_titles));
         table.render(&rows, self.theme, area, buf);
     }
 
@@ -329,10 +321,7 @@ impl<'a> HostMap<'a> {
         columns
     }
 
-    fn row(&self, index: usize, has_titles: bool) -> TableRow<'a> {
-        let Some(row) = self.rows.get(index) else {
-            return TableRow::new(Vec::new());
-        };
+    fn row(&self, row: &'a HostRow, has_titles: bool) -> TableRow<'a> {
         let theme = self.theme;
         let tally = self.outlook.tally(row);
         let topic = self.outlook.topic(&self.facts.host, row);

@@ -301,7 +301,7 @@ impl<'a> PartitionView<'a> {
         let row = |index| match (facts.segments.get(index), self.stale_file(index)) {
             (Some(segment), _) => self.segment_row(index, segment),
             (None, Some(file)) => self.stale_row(file),
-            (None, None) => TableRow::new(Vec::new()),
+            (None, None) => TableRow::default(),
         };
         let rows = Rows { columns: &columns, len: facts.segments.len() + facts.leftovers.len(), cursor, row };
         table.render(&rows, self.theme, area, buf);
@@ -346,7 +346,6 @@ impl<'a> PartitionView<'a> {
     }
 }
 
-/// The strip of one partition.
 struct Strip<'a> {
     log: &'a LogFacts,
     map: SegmentMap,

@@ -9,9 +9,8 @@ use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
-use crate::dashboard::kit;
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Prose, Theme, stacked_bar, with_keys};
+use crate::dashboard::kit::view::{Prose, Theme, stacked_bar, with_keys, flow};
 use crate::dashboard::panes::segments;
 use crate::dashboard::state::State;
 use crate::present::admin::freeing::Freeing;
@@ -57,7 +56,6 @@ fn run(fate: SegmentFate, width: usize) -> String {
     run
 }
 
-/// Returns the map of a partition.
 pub(super) fn partition_spans(columns: &[Option<SegmentFate>], theme: &Theme) -> Vec<Span<'static>> {
     spans_with(columns, theme, run)
 }
@@ -111,28 +109,6 @@ pub(super) enum LegendDetail {
     Count,
 }
 
-/// Returns the number of lines of a [`legend`] with the names alone.
-pub(super) fn compact_legend_height(tally: &FateTally, width: u16) -> u16 {
-    let entries = occurring_fates(tally).map(|fate| 2 + fate_label(fate).len());
-    let breaks = line_starts(entries, width);
-    kit::view::cells(breaks.filter(|&starts| starts).count())
-}
-
-fn occurring_fates(tally: &FateTally) -> impl Iterator<Item = SegmentFate> {
-    SegmentFate::ALL.into_iter().filter(|&fate| tally.get(fate).segments > 0)
-}
-
-/// Returns for each entry whether it starts a line. An entry is never split.
-fn line_starts(widths: impl Iterator<Item = usize>, width: u16) -> impl Iterator<Item = bool> {
-    let mut used = None;
-    widths.map(move |entry| {
-        let joined = used.map(|used| used + LEGEND_GAP.len() + entry);
-        let joined = joined.filter(|&joined| joined <= usize::from(width));
-        used = joined.or(Some(entry));
-        joined.is_none()
-    })
-}
-
 pub(super) fn legend(tally: &FateTally, detail: LegendDetail, width: u16, theme: &Theme) -> Vec<Line<'static>> {
     let entry = |fate| {
         let amount = tally.get(fate);
@@ -145,20 +121,10 @@ pub(super) fn legend(tally: &FateTally, detail: LegendDetail, width: u16, theme:
         let glyph = Span::styled(fate_glyph(fate).to_string(), fate_style(fate, theme));
         Line::from(vec![glyph, Span::styled(label, theme.text)])
     };
-    let entries: Vec<Line<'static>> = occurring_fates(tally).map(entry).collect();
-    let starts: Vec<bool> = line_starts(entries.iter().map(Line::width), width).collect();
-    let mut lines: Vec<Line<'static>> = Vec::new();
-    for (entry, starts_line) in entries.into_iter().zip(starts) {
-        if !starts_line && let Some(line) = lines.last_mut() {
-            line.extend([Span::raw(LEGEND_GAP)].into_iter().chain(entry.spans));
-        } else {
-            lines.push(entry);
-        }
-    }
-    lines
+    let occurring = SegmentFate::ALL.into_iter().filter(|&fate| tally.get(fate).segments > 0);
+    flow(occurring.map(entry), LEGEND_GAP, width)
 }
 
-/// Explains an empty pane.
 pub(super) fn no_facts(state: &State, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     text.line(with_keys(&segments::text::no_facts(state), theme));

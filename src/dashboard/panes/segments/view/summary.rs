@@ -26,10 +26,7 @@ const MAX_ROWS: u16 = 20;
 /// From this height on, the table gives up a line to count the rows that do not fit.
 const MIN_HEIGHT_FOR_COUNT: u16 = 6;
 
-#[derive(Debug, Default)]
-pub(crate) struct SegmentsSummary {
-    table: DataTable,
-}
+pub(crate) struct SegmentsSummary;
 
 impl Summary for SegmentsSummary {
     fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>> {
@@ -50,11 +47,11 @@ impl Summary for SegmentsSummary {
         let outlook = &state.view.segments.actual;
         let rows = cells(outlook.ranked.len()).clamp(1, MAX_ROWS);
         let next = u16::from(state.shown().is_live());
-        let legend = parts::compact_legend_height(&outlook.total_drawn, width);
+        let legend = cells(parts::legend(&outlook.total_drawn, LegendDetail::Name, width, &Theme::default()).len());
         Height::new(2 + next, next + rows + 2 + legend)
     }
 
-    fn render(&mut self, state: &State, theme: &Theme, mut area: Rect, buf: &mut Buffer) {
+    fn render(&self, state: &State, theme: &Theme, mut area: Rect, buf: &mut Buffer) {
         let Some(facts) = &state.shown().retention else {
             no_facts(state, theme).render(area, buf);
             return;
@@ -81,7 +78,7 @@ impl Summary for SegmentsSummary {
             let shown = area.height - u16::from(has_titles(area.height, rows.into()));
             put(buf, line, (0, 0), &rest_text(outlook, shown.into()), theme.dim);
         }
-        HostMap::of_overview(state, facts, theme).render_table(&mut self.table, None, area, buf);
+        HostMap::of_overview(state, facts, theme).render_table(&mut DataTable::default(), None, area, buf);
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::load::Loads;
-use crate::dashboard::kit::{Direction, natural};
+use crate::dashboard::kit::{natural, SortKey, Sort};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, LogUsage, Pressure, VolumeFacts, VolumeRow};
@@ -242,24 +242,8 @@ pub enum VolumeColumn {
     Written,
 }
 
-impl VolumeColumn {
-    /// The columns of the table of log dirs.
-    pub(crate) const OF_DIRS: [Self; 9] = [
-        Self::Name,
-        Self::State,
-        Self::Size,
-        Self::Free,
-        Self::Used,
-        Self::Kafka,
-        Self::Foreign,
-        Self::Imbalance,
-        Self::FullIn,
-    ];
-    /// The columns of the contents of a log dir.
-    pub(crate) const OF_ITEMS: [Self; 5] = [Self::Name, Self::Bytes, Self::Length, Self::Files, Self::Written];
-
-    /// Returns the name that `:sort` accepts.
-    pub(crate) fn title(self) -> &'static str {
+impl SortKey for VolumeColumn {
+    fn title(self) -> &'static str {
         match self {
             Self::Name => "NAME",
             Self::State => "STATE",
@@ -277,35 +261,42 @@ impl VolumeColumn {
         }
     }
 
-    /// Returns whether the natural order is descending, so that the largest or worst row comes first.
-    pub(crate) fn descends(self) -> bool {
+    fn descends(self) -> bool {
         !matches!(self, Self::Name | Self::Free | Self::FullIn)
     }
 }
 
-/// A column and a direction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct VolumeSort {
-    pub column: VolumeColumn,
-    /// Whether the column's natural order is reversed.
-    pub direction: Direction,
+impl VolumeColumn {
+    /// The columns of the table of log dirs.
+    pub(crate) const OF_DIRS: [Self; 9] = [
+        Self::Name,
+        Self::State,
+        Self::Size,
+        Self::Free,
+        Self::Used,
+        Self::Kafka,
+        Self::Foreign,
+        Self::Imbalance,
+        Self::FullIn,
+    ];
+    /// The columns of the contents of a log dir.
+    pub(crate) const OF_ITEMS: [Self; 5] = [Self::Name, Self::Bytes, Self::Length, Self::Files, Self::Written];
 }
 
 /// The order of the log dirs, and that of the contents of a log dir.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct VolumeSorts {
-    pub(crate) of_dirs: VolumeSort,
-    pub(crate) of_items: VolumeSort,
+    pub(crate) of_dirs: Sort<VolumeColumn>,
+    pub(crate) of_items: Sort<VolumeColumn>,
 }
 
 impl Default for VolumeSorts {
     fn default() -> Self {
-        let natural = |column| VolumeSort { column, direction: Direction::Natural };
-        Self { of_dirs: natural(VolumeColumn::Name), of_items: natural(VolumeColumn::Bytes) }
+        Self { of_dirs: Sort::by(VolumeColumn::Name), of_items: Sort::by(VolumeColumn::Bytes) }
     }
 }
 
-impl VolumeSort {
+impl Sort<VolumeColumn> {
     /// Sorts log dirs, each with its index in the configuration. Unknown values come last.
     pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)], loads: &Loads) {
         let size = |row: &VolumeRow| row.facts.space.map(|space| space.total);

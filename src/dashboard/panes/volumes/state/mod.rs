@@ -10,10 +10,10 @@ pub(crate) mod usage;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use self::items::{FilesOfLog, UsageItem, UsageKey, VolumeColumn, VolumeSort, VolumeSorts, entries_of};
+use self::items::{FilesOfLog, UsageItem, UsageKey, VolumeColumn, VolumeSorts, entries_of};
 use self::load::Loads;
 use self::usage::{DirNotes, Samples, VolumeSums};
-use crate::dashboard::kit::{Filter, cursor, sort_beside};
+use crate::dashboard::kit::{Filter, cursor, Sort};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::{Remedy, RemedyAction, RowName, outside_name};
 use crate::plan::volumes::{FileUsage, LogUsage, Past, VolumeFacts, VolumeReport, VolumeRow};
@@ -55,7 +55,6 @@ pub struct VolumesView {
     /// The path from the open log dir to the rows on screen.
     pub path: Vec<UsageKey>,
     pub(super) sorts: VolumeSorts,
-    /// The filter of the rows on screen.
     pub filter: Filter,
     /// Whether a walk is under way.
     pub is_reading: bool,
@@ -123,7 +122,6 @@ impl VolumesView {
         }
     }
 
-    /// Returns the contents of what is open.
     pub fn items(&self) -> &[UsageItem] {
         &self.items
     }
@@ -138,13 +136,11 @@ impl VolumesView {
         rows.map(|row| self.reclaimable.get(&row.facts.dir)).sum()
     }
 
-    /// Returns the order of the rows on screen.
-    pub fn sort(&self) -> VolumeSort {
+    pub fn sort(&self) -> Sort<VolumeColumn> {
         if self.open.is_some() { self.sorts.of_items } else { self.sorts.of_dirs }
     }
 
-    /// Returns the order of the rows on screen, for changing it.
-    pub(crate) fn sort_mut(&mut self) -> &mut VolumeSort {
+    pub(crate) fn sort_mut(&mut self) -> &mut Sort<VolumeColumn> {
         if self.open.is_some() { &mut self.sorts.of_items } else { &mut self.sorts.of_dirs }
     }
 
@@ -155,8 +151,7 @@ impl VolumesView {
 
     /// Sorts by the column that is `step` places to the right.
     pub(crate) fn sort_beside(&mut self, step: isize) {
-        let (column, direction) = sort_beside(self.columns(), self.sort().column, step);
-        *self.sort_mut() = VolumeSort { column, direction };
+        *self.sort_mut() = self.sort().beside(self.columns(), step);
         self.touch();
     }
 
@@ -237,7 +232,6 @@ impl VolumesView {
         }
     }
 
-    /// Puts the cursor on a log dir.
     pub(crate) fn select_dir(&mut self, dir: &Path) {
         self.dir_selected = Some(dir.to_owned());
     }
@@ -250,6 +244,10 @@ impl VolumesView {
     /// Returns the position of the cursor among the items. It is on the first item until it is moved.
     pub(crate) fn item_cursor(&self) -> Option<usize> {
         cursor::place_of(&self.items, |item| Some(&item.key) == self.selected.as_ref())
+    }
+
+    pub(crate) fn selected_item(&self) -> Option<&UsageItem> {
+        self.items.get(self.item_cursor()?)
     }
 
     /// Moves the cursor by `rows`, and stops at both ends.
@@ -274,7 +272,7 @@ impl VolumesView {
             self.step_in(None);
             return None;
         }
-        let key = self.items.get(self.item_cursor()?)?.key.clone();
+        let key = self.selected_item()?.key.clone();
         if !key.can_open() {
             return None;
         }
@@ -346,14 +344,13 @@ impl VolumesView {
 
     /// Marks or unmarks the item under the cursor, and moves to the next one.
     pub(crate) fn toggle_mark(&mut self, report: &VolumeReport) {
-        let Some(item) = self.item_cursor().and_then(|at| self.items.get(at)) else {
-            return;
-        };
+        let Some(item) = self.selected_item() else { return };
         let Some(mark) = self.mark_of(item) else { return };
+        let bytes = item.usage.allocated;
         if self.marks.remove(&mark).is_none() {
             // A mark covers everything inside it.
             self.marks.retain(|inner, _| !mark.contains(&inner.log_dir, &inner.path));
-            self.marks.insert(mark, item.usage.allocated);
+            self.marks.insert(mark, bytes);
         }
         self.move_by(report, 1);
     }
@@ -374,7 +371,7 @@ impl VolumesView {
 
     /// Returns the topic under the cursor, unless the cursor is on one of its partitions.
     pub(crate) fn selected_topic(&self) -> Option<&str> {
-        match &self.items.get(self.item_cursor()?)?.key {
+        match &self.selected_item()?.key {
             UsageKey::Topic(topic) if self.path == [UsageKey::Kind(UsageKind::Topics)] => Some(topic),
             _ => None,
         }
@@ -445,7 +442,6 @@ impl VolumesView {
     }
 }
 
-/// Returns the row of a log dir.
 pub(crate) fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow> {
     report.rows.iter().find(|row| row.facts.dir == dir)
 }

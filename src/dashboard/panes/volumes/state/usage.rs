@@ -104,7 +104,6 @@ impl VolumeSums {
         firsts.map(group).collect()
     }
 
-    /// Returns the rows of its log dirs.
     pub(crate) fn dirs<'a>(&self, report: &'a VolumeReport) -> impl Iterator<Item = &'a VolumeRow> {
         self.rows.iter().filter_map(|&index| report.rows.get(index))
     }
@@ -131,7 +130,7 @@ impl VolumeSums {
             Some(volume) => (Measure::Volume, space.used(), samples.of(volume)),
             None => (Measure::Volume, space.used(), &[][..]),
         };
-        self.history = UsageHistory::of(measure, HistorySources { past, samples, now: report.at, current });
+        self.history = UsageHistory::of(measure, past, samples, report.at, current);
     }
 }
 
@@ -175,11 +174,8 @@ impl Samples {
 
     /// Returns all samples in the form that growth rates are computed from.
     pub(crate) fn to_vec(&self) -> Vec<UsedSample> {
-        let of_volume = |(volume, points): (&String, &Vec<(Timestamp, u64)>)| {
-            let sample = |&(at, used): &(Timestamp, u64)| UsedSample { at, volume: volume.clone(), used };
-            points.iter().map(sample).collect::<Vec<_>>()
-        };
-        self.by_volume.iter().flat_map(of_volume).collect()
+        let points = self.by_volume.iter().flat_map(|(volume, points)| points.iter().map(move |point| (volume, *point)));
+        points.map(|(volume, (at, used))| UsedSample { at, volume: volume.clone(), used }).collect()
     }
 
     fn of(&self, volume: &str) -> &[(Timestamp, u64)] {
@@ -205,7 +201,6 @@ pub(crate) struct UsageHistory {
     pub(crate) points: Vec<UsagePoint>,
 }
 
-/// One value of a history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct UsagePoint {
     pub(crate) bytes: u64,
@@ -213,28 +208,18 @@ pub(crate) struct UsagePoint {
     pub(crate) is_measured: bool,
 }
 
-/// The inputs of a history.
-#[derive(Debug, Clone, Copy)]
-struct HistorySources<'a> {
-    past: Option<&'a Past>,
-    /// Earlier values, oldest first.
-    samples: &'a [(Timestamp, u64)],
-    now: Timestamp,
-    current: u64,
-}
-
 impl UsageHistory {
-    /// Returns `None` if there is no earlier sample, and the segments do not show the growth.
-    fn of(measure: Measure, sources: HistorySources<'_>) -> Option<Self> {
-        let now = sources.now.0;
-        let earlier = sources.samples.iter().filter(|sample| sample.0.0 < now);
+    /// Returns `None` if none of `samples`, which are oldest first, is before `now`, and the segments show no growth.
+    fn of(measure: Measure, past: Option<&Past>, samples: &[(Timestamp, u64)], now: Timestamp, current: u64) -> Option<Self> {
+        let now = now.0;
+        let earlier = samples.iter().filter(|sample| sample.0.0 < now);
         let mut known: Vec<(i64, u64)> = earlier.map(|&(at, used)| (at.0, used)).collect();
         let sampled = known.first().map(|sample| now.saturating_sub(sample.0).min(DAY_MS));
-        let known_since = sources.past.and_then(Past::known_since);
+        let known_since = past.and_then(Past::known_since);
         let span = sampled.max(known_since.map(|since| now.saturating_sub(since.0).max(MIN_SPAN_MS)))?;
-        known.push((now, sources.current));
+        known.push((now, current));
         let &(first_time, first_value) = known.first()?;
-        let grown_since = |time| sources.past.map_or(0, |past| past.grown_since(Timestamp(time)));
+        let grown_since = |time| past.map_or(0, |past| past.grown_since(Timestamp(time)));
         let point = |index: i64| {
             let time = now.saturating_sub(span.saturating_mul(POINTS - index) / POINTS);
             if time >= first_time {
@@ -251,7 +236,6 @@ impl UsageHistory {
         self.points.iter().filter(|point| !point.is_measured).count()
     }
 
-    /// Returns the smallest and the largest value.
     pub(crate) fn range(&self) -> (u64, u64) {
         let values = self.points.iter().map(|point| point.bytes);
         (values.clone().min().unwrap_or(0), values.max().unwrap_or(0))
@@ -329,7 +313,7 @@ mod tests {
     }
 
     fn history(past: &Past, samples: &[(Timestamp, u64)]) -> Option<UsageHistory> {
-        UsageHistory::of(Measure::Volume, HistorySources { past: Some(past), samples, now: NOW, current: 10_000 })
+        UsageHistory::of(Measure::Volume, Some(past), samples, NOW, 10_000)
     }
 
     #[test]

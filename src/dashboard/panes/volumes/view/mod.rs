@@ -25,17 +25,15 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use self::parts::{frame, order, split};
+use self::parts::frame;
 use crate::dashboard::action::{Action, FormKind, Operation};
-use crate::dashboard::kit::Direction;
+use crate::dashboard::kit::{Direction, Sort};
 use crate::dashboard::kit::view::canvas::cut;
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, cells, size_bar,
-};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, size_bar, split_frames, rows_of};
 use crate::dashboard::panes::segments::view::partition;
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::VolumesView;
-use crate::dashboard::panes::volumes::state::items::{UsageItem, UsageKey, VolumeColumn, VolumeSort};
+use crate::dashboard::panes::volumes::state::items::{UsageItem, UsageKey, VolumeColumn};
 use crate::dashboard::panes::volumes::state::usage::VolumeSums;
 use crate::dashboard::screen::keymap::{self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
@@ -87,7 +85,6 @@ static KEYS: [Binding; 12] = [
     ),
 ];
 
-/// The Volumes pane.
 #[derive(Debug, Default)]
 pub(crate) struct VolumesPane {
     dirs: DataTable,
@@ -136,7 +133,6 @@ impl Pane for VolumesPane {
     }
 }
 
-/// The inputs of the top level.
 struct LogDirsPage<'a> {
     state: &'a State,
     facts: &'a VolumesFacts,
@@ -158,28 +154,22 @@ impl<'a> LogDirsPage<'a> {
             return;
         };
         let rows = cells(view.dirs.len()).min((area.height / 4).max(2));
-        let [upper, lower] = split(area, rows + 3);
+        let [upper, lower] = split_frames(area, rows + 3);
         let inner = top.render(theme, upper, buf);
         self.volume(selected, lower, buf);
-        let rows = Rows {
-            columns: &self.columns(),
-            len: view.dirs.len(),
-            cursor: view.dir_cursor(&self.facts.report),
-            row: |at: usize| {
-                let cells = view.dirs.get(at).and_then(|&index| self.cells(index));
-                TableRow::new(cells.unwrap_or_default())
-            },
-        };
+        let columns = self.columns();
+        let cursor = view.dir_cursor(&self.facts.report);
+        let rows = rows_of(&columns, &view.dirs, cursor, |&index| self.cells(index).map_or_default(TableRow::new));
         table.render(&rows, theme, inner, buf);
     }
 
     fn columns(&self) -> Vec<Column> {
         let sort = self.state.view.volumes.sorts.of_dirs;
         let number = |title, column, drop_order| number_column(sort, title, column, drop_order);
-        let by_name = if sort.direction == Direction::Turned { order(sort, VolumeColumn::Name) } else { None };
+        let by_name = if sort.direction == Direction::Turned { sort.arrow(VolumeColumn::Name) } else { None };
         vec![
             Column::name("LOG DIR").sorted(by_name),
-            Column::text("STATE").sorted(order(sort, VolumeColumn::State)),
+            Column::text("STATE").sorted(sort.arrow(VolumeColumn::State)),
             Column::flexible("USAGE", 24, 120),
             number("SIZE", VolumeColumn::Size, 3),
             number("    FREE", VolumeColumn::Free, 0),
@@ -357,46 +347,40 @@ fn render_contents(table: &mut DataTable, state: &State, theme: &Theme, area: Re
         (0, _) => Span::raw(total),
         (marks, bytes) => Span::styled(format!("{marks} marked, {}", text::bytes(bytes)), theme.marked),
     });
-    let cursor = view.item_cursor();
-    let Some(item) = cursor.and_then(|at| view.items().get(at)) else {
+    let Some(item) = view.selected_item() else {
         let inner = top.render(theme, area, buf);
         Prose::default().text(no_items_text(view), theme.text).render(inner, buf);
         return;
     };
     let detail = item_detail(item, theme);
     let height = detail.height(PaneFrame::inner_width(area.width)).max(MIN_DETAIL_HEIGHT);
-    let [upper, lower] = split(area, area.height.saturating_sub(height.saturating_add(1)));
+    let [upper, lower] = split_frames(area, area.height.saturating_sub(height.saturating_add(1)));
     let inner = top.render(theme, upper, buf);
     let below = PaneFrame::titled(item.name()).border(theme.key);
     detail.render(below.render(theme, lower, buf), buf);
-    let rows = Rows {
-        columns: &item_columns(view),
-        len: view.items().len(),
-        cursor,
-        row: |at: usize| match view.items().get(at) {
-            Some(item) => TableRow::new(item_cells(item, state, theme)).marked(view.is_marked(item)),
-            None => TableRow::new(Vec::new()),
-        },
-    };
+    let columns = item_columns(view);
+    let rows = rows_of(&columns, view.items(), view.item_cursor(), |item| {
+        TableRow::new(item_cells(item, state, theme)).marked(view.is_marked(item))
+    });
     table.render(&rows, theme, inner, buf);
     if let (Some(dir), UsageKey::Log(name)) = (&view.open, &item.key) {
-        let used = u16::try_from(view.items().len() + 1).unwrap_or(u16::MAX);
+        let used = cells(view.items().len() + 1);
         let [_, unused] = Layout::vertical([Constraint::Length(used), Constraint::Fill(1)]).areas(inner);
         partition::render_preview(state, &(dir.clone(), name.clone()), theme, unused, buf);
     }
 }
 
 /// Returns a column of numbers. The one that decides the order is never dropped.
-fn number_column(sort: VolumeSort, title: &str, column: VolumeColumn, drop_order: u8) -> Column {
+fn number_column(sort: Sort<VolumeColumn>, title: &str, column: VolumeColumn, drop_order: u8) -> Column {
     let drop_order = if sort.column == column { 0 } else { drop_order };
-    Column::number(title).sorted(order(sort, column)).optional(drop_order)
+    Column::number(title).sorted(sort.arrow(column)).optional(drop_order)
 }
 
 fn item_columns(view: &VolumesView) -> Vec<Column> {
     let sort = view.sorts.of_items;
     let number = |title, column, drop_order| number_column(sort, title, column, drop_order);
     vec![
-        Column::name("NAME").sorted(order(sort, VolumeColumn::Name)),
+        Column::name("NAME").sorted(sort.arrow(VolumeColumn::Name)),
         number("ON DISK", VolumeColumn::Bytes, 0),
         Column::flexible("SHARE", 8, 90),
         Column::number(""),

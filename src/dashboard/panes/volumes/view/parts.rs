@@ -9,13 +9,8 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Widget as _};
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::kit::Direction;
-use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, PaneFrame, Prose, Rows, SortOrder, TableRow, Theme, cells, size_bar, sparkline,
-    stacked_bar, thin_line,
-};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, TableRow, Theme, cells, size_bar, sparkline, stacked_bar, thin_line, flow, rows_of};
 use crate::dashboard::panes::volumes;
-use crate::dashboard::panes::volumes::state::items::{VolumeColumn, VolumeSort};
 use crate::dashboard::panes::volumes::state::usage::{Measure, UsageHistory, UsagePoint, VolumeSums};
 use crate::dashboard::state::State;
 use crate::plan::volumes::VolumeForecast;
@@ -39,7 +34,6 @@ const MIN_SPARKLINE_WIDTH: u16 = 6;
 /// The unit of the value axis: a hundredth of a percent.
 const FULL_SCALE: u32 = 10_000;
 
-/// One part of a volume's bar.
 struct Part {
     name: &'static str,
     bytes: Option<u64>,
@@ -72,7 +66,6 @@ fn parts(volume: &VolumeSums, theme: &Theme) -> Vec<Part> {
     parts.into_iter().flatten().collect()
 }
 
-/// Returns the stacked bar of a volume.
 pub(super) fn bar(volume: &VolumeSums, width: u16, theme: &Theme) -> Vec<Span<'static>> {
     let Some(space) = volume.space else {
         let width = usize::from(width);
@@ -86,31 +79,19 @@ pub(super) fn bar(volume: &VolumeSums, width: u16, theme: &Theme) -> Vec<Span<'s
 /// Returns the legend of a bar. Names are cut to their first word if that makes it fit into one line.
 pub(super) fn legend(volume: &VolumeSums, has_sizes: bool, width: u16, theme: &Theme) -> Vec<Line<'static>> {
     let lines = |name: fn(&'static str) -> &'static str| {
-        let mut lines: Vec<Line<'static>> = Vec::new();
-        for part in parts(volume, theme).into_iter().filter(|part| part.bytes != Some(0)) {
-            let mut entry = Line::from(vec![
-                Span::styled(part.glyph.to_string(), part.style),
-                Span::raw(format!(" {}", name(part.name))),
-            ]);
-            if has_sizes {
-                entry.push_span(Span::styled(format!(" {}", known(part.bytes)), theme.title));
-            }
-            match lines.last_mut() {
-                Some(line) if line.width() + LEGEND_GAP.len() + entry.width() <= usize::from(width) => {
-                    line.push_span(LEGEND_GAP);
-                    line.extend(entry.spans);
-                }
-                _ => lines.push(entry),
-            }
-        }
-        lines
+        let entry = |part: Part| {
+            let glyph = Span::styled(part.glyph.to_string(), part.style);
+            let mut entry = Line::from(vec![glyph, Span::raw(format!(" {}", name(part.name)))]);
+            entry.extend(has_sizes.then(|| Span::styled(format!(" {}", known(part.bytes)), theme.title)));
+            entry
+        };
+        flow(parts(volume, theme).into_iter().filter(|part| part.bytes != Some(0)).map(entry), LEGEND_GAP, width)
     };
     let full = lines(|name| name);
     let short = lines(|name| name.split(' ').next().unwrap_or(name));
     if short.len() < full.len() { short } else { full }
 }
 
-/// Returns the style of a usage in percent.
 pub(crate) fn usage_style(percent: u64, theme: &Theme) -> Style {
     match percent {
         NEARLY_FULL.. => theme.danger,
@@ -119,7 +100,6 @@ pub(crate) fn usage_style(percent: u64, theme: &Theme) -> Style {
     }
 }
 
-/// Returns the headline of the frame.
 pub(super) fn headline(state: &State, theme: &Theme) -> Option<Span<'static>> {
     let (urgency, text) = volumes::text::headline(state)?;
     Some(Span::styled(text, theme.urgency(urgency)))
@@ -149,7 +129,6 @@ pub(super) fn growth_cell<'a>(written: u64, theme: &Theme) -> Cell<'a> {
     }
 }
 
-/// Returns a share as a table cell.
 pub(super) fn share_cell<'a>(part: u64, whole: u64, theme: &Theme) -> Cell<'a> {
     let text = match text::percent(part, whole) {
         Some(0) if part > 0 => "<1%".to_owned(),
@@ -207,39 +186,20 @@ pub(super) fn largest(volume: &VolumeSums, theme: &Theme, area: Rect, buf: &mut 
     ];
     let total = volume.topics;
     let top = volume.largest.first().map_or(0, |topic| topic.allocated);
-    let row = |index: usize| {
-        let cells = volume.largest.get(index).map(|topic| {
-            vec![
-                Cell::text(topic.name.clone(), theme.text),
-                Cell::text(text::bytes(topic.allocated), theme.text),
-                Cell::drawn(move |width| size_bar(topic.allocated, top, width, theme.bar, theme)),
-                share_cell(topic.allocated, total, theme),
-                growth_cell(topic.written, theme),
-            ]
-        });
-        TableRow::new(cells.unwrap_or_default())
-    };
-    let rows = Rows { columns: &columns, len: volume.largest.len(), cursor: None, row };
+    let rows = rows_of(&columns, &volume.largest, None, |topic| {
+        TableRow::new(vec![
+            Cell::text(topic.name.clone(), theme.text),
+            Cell::text(text::bytes(topic.allocated), theme.text),
+            Cell::drawn(move |width| size_bar(topic.allocated, top, width, theme.bar, theme)),
+            share_cell(topic.allocated, total, theme),
+            growth_cell(topic.written, theme),
+        ])
+    });
     DataTable::default().render(&rows, theme, area, buf);
 }
 
 pub(super) fn frame(state: &State, theme: &Theme) -> PaneFrame {
     PaneFrame::of_sizes(PaneId::Volumes, state).border(theme.key)
-}
-
-/// Returns the direction in which the table is sorted by `column`, if it is.
-pub(super) fn order(sort: VolumeSort, column: VolumeColumn) -> Option<SortOrder> {
-    let descends = column.descends() == (sort.direction == Direction::Natural);
-    let order = if descends { SortOrder::Descending } else { SortOrder::Ascending };
-    (sort.column == column).then_some(order)
-}
-
-/// Splits `area` into two frames that share a border. The upper one is `height` rows high.
-pub(super) fn split(area: Rect, height: u16) -> [Rect; 2] {
-    let height = height.min(area.height);
-    let offset = height.saturating_sub(1);
-    let lower = Rect { y: area.y + offset, height: area.height - offset, ..area };
-    [Rect { height, ..area }, lower]
 }
 
 /// Returns the bytes that count as 100%. The space that is reserved for root is left out, as in `df`.

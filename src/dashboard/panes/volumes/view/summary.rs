@@ -30,7 +30,6 @@ const CHART_WIDTH: u16 = 84;
 /// With this many rows besides the bars and their trends, every part is shown.
 const SPACIOUS_ROWS: usize = 10;
 
-#[derive(Debug, Default)]
 pub(crate) struct VolumesSummary;
 
 impl Summary for VolumesSummary {
@@ -50,7 +49,7 @@ impl Summary for VolumesSummary {
         Height::new(count.clamp(2, 3), count.saturating_mul(2).saturating_add(pictures).saturating_add(4))
     }
 
-    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn render(&self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let facts = state.shown().volumes.as_deref();
         let Some(facts) = facts.filter(|facts| !facts.report.rows.is_empty()) else {
             parts::empty_text(state, theme).render(area, buf);
