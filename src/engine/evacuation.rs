@@ -124,7 +124,8 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
         let arriving = arriving.get(&index).map(Vec::as_slice);
         dir.plan(&source, arriving.unwrap_or_default())
     }));
-    let plan = RecoveryPlan { hand_over: HandOver::None, quarantine: None, ..spec.broker.plan_of(PlanKind::Move, log_dirs) };
+    let plan =
+        RecoveryPlan { hand_over: HandOver::None, quarantine: None, ..spec.broker.plan_of(PlanKind::Move, log_dirs) };
     Ok(EvacuationDraft { made: DraftPlan::of(plan), used, metadata_dir })
 }
 

@@ -15,7 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::{Path, PathBuf};
 
-use crate::engine::read::file_bytes::hash_range;
 use super::backup::catalog::{PlanBackup, missing_backup};
 use super::backup::journal::{JournalContents, journal_hashes};
 use super::planning::log_target::{TEMP_SUFFIX, is_temp_file, remove_temp_step};
@@ -29,6 +28,7 @@ use crate::engine::backup::journal::JournalDir;
 use crate::engine::backup::quarantine::is_original;
 use crate::engine::diagnostics::short_hash;
 use crate::engine::read::dir_facts::{STAMPED, stamps};
+use crate::engine::read::file_bytes::hash_range;
 use crate::engine::read::file_metadata::{list_log, stamp, stamps_of};
 use crate::engine::store::plan_store::{DraftPlan, StoredPlan};
 use crate::engine::{EngineError, PlanStore};

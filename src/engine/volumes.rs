@@ -9,15 +9,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::engine::lock;
 use crate::disk::{
     DeletedOpenFile, DiskAction, DiskEntryKind, DiskError, ListedEntry, LockState, Storage, Volume, VolumeSpace,
     deleted_open_files, files, lock_state, pool_of, tree_usage,
 };
 use crate::engine::job::worker_pool::Volumes;
+use crate::engine::lock;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::retention::offset_gaps;
 use crate::engine::store::plan_store::{create_dirs, replace_synced};

@@ -403,7 +403,10 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
         }
         Err(error) => {
             let command = CommandLine::cleanup().while_running();
-            return Err(when_running(error, format!("For a log dir that the broker has taken offline, use {command}.")));
+            return Err(when_running(
+                error,
+                format!("For a log dir that the broker has taken offline, use {command}."),
+            ));
         }
     };
     let mut choices = vec![

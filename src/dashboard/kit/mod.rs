@@ -7,6 +7,6 @@ pub(crate) mod view;
 
 pub(crate) use input::{NameChoice, Prompt, TextField, matching};
 pub(crate) use rows::{
-    Direction, FOLD_KEY, Filter, MIN_FOLDED, RowFold, Sort, SortKey, SortOrder, column_named, fold_line, is_internal, is_minor, minor_label,
-    natural,
+    Direction, FOLD_KEY, Filter, MIN_FOLDED, RowFold, Sort, SortKey, SortOrder, column_named, fold_line, is_internal,
+    is_minor, minor_label, natural,
 };

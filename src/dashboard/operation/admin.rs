@@ -3,7 +3,6 @@
 //! In the Mirror pane, they set the consumer groups' offsets on the target cluster of a MirrorMaker 2 flow, or restore
 //! the previous ones.
 
-use crate::plan::retention::WhatIf;
 use crate::dashboard::action::{MenuItem, Operation, PaneId, RISK_IN_PLAN};
 use crate::dashboard::forms::plan::state::TemporaryChange;
 use crate::dashboard::panes::cluster_volumes;
@@ -12,6 +11,7 @@ use crate::dashboard::panes::replicas::state::table::ReplicaPage;
 use crate::dashboard::selection;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::cluster::BrokerVolume;
+use crate::plan::retention::WhatIf;
 use crate::plan::{
     AdminAction, AdminRequest, Class, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size, parse_time,
     parse_topic_setting,

@@ -1,7 +1,5 @@
 //! Dispatches the action of a key or a click to the pane in front, or handles it if all panes share it.
 
-use crate::plan::AdminRequest;
-use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use super::common::{self, filter, freeze, open_command, open_help, quit, save_screen, set_filter, toggle_mouse};
 use super::operations;
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
@@ -10,6 +8,7 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{free_space, menu, next_step, plan, retention, service, shell_commands, truncate};
 use crate::dashboard::kit::cursor;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
+use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use crate::dashboard::panes::segments::state::facts::{HostKey, key as log_key};
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::{kafka_log, mirror, overview, records, recovery, replicas, segments, volumes};
@@ -20,6 +19,7 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::verdict::reporting::details;
+use crate::plan::AdminRequest;
 use crate::present::records::Grain;
 
 /// Handles an action without regard to open dialogs.
@@ -240,7 +240,9 @@ fn sort_table(state: &mut State, action: &Action) {
     match (action, pane) {
         (Action::SortBeside(step), PaneId::Volumes) => volumes.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Mirror) => mirror.sort_beside(*step),
-        (Action::SortBeside(step), PaneId::Replicas) => replicas.sort = replicas.sort.beside(&ReplicaColumn::ALL, *step),
+        (Action::SortBeside(step), PaneId::Replicas) => {
+            replicas.sort = replicas.sort.beside(&ReplicaColumn::ALL, *step)
+        }
         (Action::SortBeside(step), _) => table.sort = table.sort.beside(&LogColumn::ALL, *step),
         (Action::SortBy(sort), _) => table.sort = *sort,
         (Action::SortReplicas(sort), _) => replicas.sort = *sort,

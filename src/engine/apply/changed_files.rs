@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use crate::engine::lock;
 use crate::disk::{CopyRange, DiskEntryKind, DiskError, FileStat, ListedEntry, Ownership, ReadAt, Storage, if_exists};
+use crate::engine::lock;
 
 /// With more changed files and directories than this, one sync of each volume is faster.
 const MAX_PATHS: usize = 256;

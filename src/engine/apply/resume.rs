@@ -412,8 +412,8 @@ pub(in crate::engine) fn check_resumed_dir(
             Some(now) => {
                 let mut is_written = false;
                 for (_, content) in written.iter().filter(|(of, _)| of == name) {
-                    is_written |=
-                        content.len == now.len && hash_range(storage, &dir.path.join(name), 0, now.len)? == content.sha256;
+                    is_written |= content.len == now.len
+                        && hash_range(storage, &dir.path.join(name), 0, now.len)? == content.sha256;
                 }
                 is_written
                     || is_marker && now.len == 0 && (dir.hand_over == HandOver::Clean || dir.empties_marker())

@@ -142,7 +142,8 @@ pub(crate) struct CleanupFiles {
 impl CleanupFiles {
     /// Lists the log dirs of `spec`.
     pub(crate) fn read(storage: &dyn Storage, spec: &CleanupSpec) -> Result<Self, EngineError> {
-        let mut dirs = spec.log_dirs.iter().map(|path| CleanupDir::read(storage, path)).collect::<Result<Vec<_>, _>>()?;
+        let mut dirs =
+            spec.log_dirs.iter().map(|path| CleanupDir::read(storage, path)).collect::<Result<Vec<_>, _>>()?;
         // While the broker runs, a cleanup is refused later if any file of its offline log dirs is open. So open files
         // need not be searched for here.
         let mut held = if spec.beside_broker { HeldSpace::default() } else { HeldSpace::new(&spec.log_dirs) };
@@ -388,8 +389,9 @@ impl CleanupDir {
             }
             _ => None,
         };
-        let has_plan =
-            |log: &&CleanupLog| log.parsed != DirName::RemoteLogIndexCache || chosen.stale.contains_key(log.name.as_str());
+        let has_plan = |log: &&CleanupLog| {
+            log.parsed != DirName::RemoteLogIndexCache || chosen.stale.contains_key(log.name.as_str())
+        };
         let mut partitions = map_while_waiting(&self.logs.iter().filter(has_plan).collect::<Vec<_>>(), |log| {
             let mut plan = log.plan(storage, spec, &self.facts, chosen);
             if new_start(&plan).is_some() {

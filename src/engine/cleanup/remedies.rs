@@ -64,7 +64,8 @@ pub(in crate::engine) fn add_remedies(
                 }
             }
             RemedyAction::Backup { plan: hash, dir, .. } if is_first => {
-                let purge = Step::new(hash, StepAction::RemoveDir, Quarantine::Regenerable, "the backup of an applied plan");
+                let purge =
+                    Step::new(hash, StepAction::RemoveDir, Quarantine::Regenerable, "the backup of an applied plan");
                 outside(plan, dir, UsageKind::Own, remedy.freed).steps.push(purge);
             }
             _ => {}

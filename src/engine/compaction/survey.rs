@@ -475,8 +475,7 @@ mod tests {
             let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
             let reader = CompactionReader { storage: &RealStorage, dir: dir.path(), options, is_wanted: &|| true };
             let keys = NewestKeys::with_max_keys(max_keys);
-            let survey =
-                CompactionSurvey::read(&reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, keys).unwrap();
+            let survey = CompactionSurvey::read(&reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, keys).unwrap();
             assert_eq!((survey.removed.count(0..130), survey.removed.len()), (130, 130), "{max_keys}");
             assert!(passes.contains(&counter.into_inner().div_ceil(size)), "{max_keys}");
         }

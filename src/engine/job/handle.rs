@@ -419,7 +419,12 @@ mod tests {
         };
         let expected = [
             BriefEvent { text: Some("a \"line\"".to_owned()), ..brief("note") },
-            BriefEvent { state: Some(LogState::Done), log_dir: Some(log_dir), dir_name: Some(dir_name), ..brief("log") },
+            BriefEvent {
+                state: Some(LogState::Done),
+                log_dir: Some(log_dir),
+                dir_name: Some(dir_name),
+                ..brief("log")
+            },
             brief("step"),
             brief("ended"),
         ];

@@ -18,7 +18,7 @@ use super::spec::JobId;
 use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
 use crate::engine::apply::run::{JobHost, apply};
 use crate::engine::store::plan_store::{PlanStore, write_synced};
-use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, prune_history, lock};
+use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, lock, prune_history};
 use crate::plan::Policy;
 
 /// The interval for writing the counters and checking for the stop file.

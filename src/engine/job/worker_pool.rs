@@ -4,13 +4,13 @@
 //! number of permits, so that a spinning disk has only one long read. One worker, the *driver*, processes a partition
 //! from start to end, and queues the segments that it will need next for idle workers to scan.
 
-use std::collections::{VecDeque, BTreeMap};
+use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroUsize;
 use std::panic::resume_unwind;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-use crate::engine::lock;
 use crate::disk::{MAX_WAITING, Volume, cores, run_workers};
+use crate::engine::lock;
 
 /// The default number of long reads on a device that does not rotate: one for each core, within these bounds. Each holds
 /// the indexes of its segment in memory.

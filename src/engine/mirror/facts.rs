@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
-use crate::engine::read::segment_file::read_epoch_checkpoint;
 use super::records::{RecordReader, segments_in};
 use crate::disk::{
     DiskEntryKind, DiskError, LockState, LogDirListing, ReadOptions, ReadRateLimiter, Storage, SubDir, WindowBuffer,
@@ -15,8 +14,11 @@ use crate::disk::{
 use crate::engine::compaction::overwritten_heads;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_end::log_end;
+use crate::engine::read::segment_file::read_epoch_checkpoint;
 use crate::engine::read_metadata_dir;
-use crate::format::file_name::{CLEANER_CHECKPOINT, DirName, FileKind, LOG_START_CHECKPOINT, META_PROPERTIES, PartitionFile};
+use crate::format::file_name::{
+    CLEANER_CHECKPOINT, DirName, FileKind, LOG_START_CHECKPOINT, META_PROPERTIES, PartitionFile,
+};
 use crate::format::meta_properties::MetaProperties;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::txn_index;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer, ListedEntry};
+use crate::disk::{DiskError, ListedEntry, ReadOptions, SegmentBytes, Storage, WindowBuffer};
 use crate::engine::retention::last_position_before;
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::file_name::{FileKind, PartitionFile};

@@ -188,7 +188,8 @@ fn removal_steps(
     let entries = kinds.filter_map(move |kind| target.entry(&segment_file_name(base, kind)));
     entries.map(|entry| {
         let action = StepAction::Remove { len: entry.stamp.len };
-        Step::new(&entry.stamp.name, action, Quarantine::Keep, "the next recovery rebuilds it from the log").after_sync()
+        Step::new(&entry.stamp.name, action, Quarantine::Keep, "the next recovery rebuilds it from the log")
+            .after_sync()
     })
 }
 

@@ -11,8 +11,8 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use crate::engine::lock;
 use super::log_target::LogTarget;
+use crate::engine::lock;
 use crate::engine::read::segment_file::ValidBatches;
 use crate::engine::salvage::{DamageAssessment, SalvageInputs, SalvageResult};
 use crate::log::{RebuiltIndex, ReplayedEvents, SegmentLimits, SegmentScan};

@@ -8,8 +8,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use crate::engine::lock;
 use crate::disk::{DiskError, DiskView, ReadAt, Storage};
+use crate::engine::lock;
 use crate::plan::StepContent;
 use crate::plan::salvage::RewritePart;
 

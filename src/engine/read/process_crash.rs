@@ -13,10 +13,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, SystemTime};
 
-use crate::engine::lock;
 use super::dir_facts::read_whole;
 use super::segment_file::read_epochs;
 use crate::disk::{FileTimes, MountHistory, ReadAt, Storage, Volume, VolumeSync, is_written_out};
+use crate::engine::lock;
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::retention::{last_position_before, position_before_offset, read_index};
 use crate::format::file_name::{FileKind, HIGH_WATERMARK_CHECKPOINT, segment_file_name};

@@ -13,9 +13,9 @@ use crate::disk::{
     DiskEntryKind, FileStat, ListedEntry, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state,
     map_while_waiting,
 };
-use crate::engine::{Reading, lock};
 use crate::engine::planning::log_target::plan_kind;
 use crate::engine::retention::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
+use crate::engine::{Reading, lock};
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK, LOG_START_CHECKPOINT,
     META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE, RECOVERY_POINT_CHECKPOINT, segment_file_name,

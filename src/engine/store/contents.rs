@@ -22,8 +22,8 @@ use std::sync::{Arc, Mutex};
 
 use super::plan_store::{DraftFolder, PlanStore};
 use crate::disk::{DiskAction, DiskError, files};
-use crate::engine::{EngineError, lock};
 use crate::engine::read::patched::ContentLookup;
+use crate::engine::{EngineError, lock};
 use crate::log::RebuiltIndex;
 use crate::plan::{PartitionPlan, StepAction, StepContent, hex, sha256};
 use crate::terms::FileError;

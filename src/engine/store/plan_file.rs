@@ -292,7 +292,12 @@ mod tests {
         };
         RecoveryPlan {
             hand_over: HandOver::Verify,
-            ..RecoveryPlan::new(PlanKind::Recover, KafkaVersion::NEWEST_KNOWN, Timestamp(0), counts.iter().enumerate().map(dir).collect())
+            ..RecoveryPlan::new(
+                PlanKind::Recover,
+                KafkaVersion::NEWEST_KNOWN,
+                Timestamp(0),
+                counts.iter().enumerate().map(dir).collect(),
+            )
         }
     }
 

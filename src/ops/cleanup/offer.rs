@@ -14,7 +14,9 @@ use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
 use crate::ops::volumes::usage::{self, growable};
-use crate::plan::cleanup::{Also, Choices, CleanupGoal, PartitionBytes, Remedy, SelectionObstacle, StaleProof, single_moves};
+use crate::plan::cleanup::{
+    Also, Choices, CleanupGoal, PartitionBytes, Remedy, SelectionObstacle, StaleProof, single_moves,
+};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::volumes::{OpenDeletedFiles, VolumeReport, VolumeRow};
 use crate::plan::{Class, Verdict};
@@ -50,7 +52,10 @@ impl CleanupInspection {
         if host.broker_state != HostBrokerState::Down && !spec.beside_broker {
             let offline = target.map_or_default(|target| {
                 let command = CommandLine::cleanup().free(target).on(dir).while_running();
-                format!(" For a log dir that the broker took offline, run: {}", command.with(&planning_options(context)))
+                format!(
+                    " For a log dir that the broker took offline, run: {}",
+                    command.with(&planning_options(context))
+                )
             });
             notes.push(format!("The broker is running. Stop it to apply this plan.{offline}"));
         }
@@ -214,7 +219,8 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
         && fs.starts_with("ext")
         && space.reserved() > (space.total / OWN_RESERVE_DIVISOR).min(MAX_OWN_RESERVE)
     {
-        let text = format!("{} is reserved for root and can be released without deleting anything", bytes(space.reserved()));
+        let text =
+            format!("{} is reserved for root and can be released without deleting anything", bytes(space.reserved()));
         found.push(advice(text, format!("tune2fs -m 0 {source}")));
     }
     if let Some(growable) = growable(row) {

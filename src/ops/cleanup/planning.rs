@@ -23,9 +23,11 @@ use crate::plan::{Class, Verdict};
 fn backup_refusal(obstacle: BackupObstacle, quarantine: &Path, has_moves: bool) -> OpError {
     if obstacle == BackupObstacle::NoRoom {
         let dir = quarantine.display();
-        return OpError::refused(format!("this cleanup frees nothing, because its backup would go to {dir} on the same volume"))
-            .hint("To keep a backup on another volume, add --quarantine DIR.")
-            .hint("To delete without a backup, add --quarantine none. That cannot be undone.");
+        return OpError::refused(format!(
+            "this cleanup frees nothing, because its backup would go to {dir} on the same volume"
+        ))
+        .hint("To keep a backup on another volume, add --quarantine DIR.")
+        .hint("To delete without a backup, add --quarantine none. That cannot be undone.");
     }
     let (changes, first_step) = if has_moves { ("moves", "apply the moves") } else { ("compacts", "compact") };
     let message =

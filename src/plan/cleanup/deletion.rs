@@ -153,7 +153,8 @@ impl SegmentRewrite {
     pub(crate) fn step(&self) -> Step {
         let file = segment_file_name(self.base_offset, FileKind::Log);
         let start = if self.is_disposable { self.old_len } else { 0 };
-        let copy = StepAction::CopyPart { source: file.clone(), start, len: self.new_len, replaces: Some(self.old_len) };
+        let copy =
+            StepAction::CopyPart { source: file.clone(), start, len: self.new_len, replaces: Some(self.old_len) };
         synced_step(file, copy, "without overwritten and aborted records")
     }
 

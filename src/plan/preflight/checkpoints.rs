@@ -283,7 +283,8 @@ fn with_rebuild(problem: Problem, log: &PartitionFacts, bytes: &[u8], len: u64, 
     let next = format!("Run {command} to rebuild the file from the batches ({epochs}). {NOT_EMPTIED}");
     let content = StepContent::new(leader_epoch_checkpoint::encode(&entries));
     let action = StepAction::Write { content, replaces: Some(len) };
-    let step = Step::new(LEADER_EPOCH_CHECKPOINT, action, Quarantine::Keep, &format!("{why}; rewritten from the batches"));
+    let step =
+        Step::new(LEADER_EPOCH_CHECKPOINT, action, Quarantine::Keep, &format!("{why}; rewritten from the batches"));
     problem.next(next).fix([Fix::Log(step.after_sync())])
 }
 

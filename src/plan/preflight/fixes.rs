@@ -9,7 +9,9 @@ use super::problem::{Fix, Problem};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
 use crate::plan::loss::ACCEPTED_LOSSES;
 use crate::plan::preflight::checkpoints::CHECKPOINTS;
-use crate::plan::{DirRepair, FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, SegmentSummary, Step, StopState, Verdict};
+use crate::plan::{
+    DirRepair, FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, SegmentSummary, Step, StopState, Verdict,
+};
 use crate::terms::Order;
 
 /// The parts of a fix plan that do not come from the problems.

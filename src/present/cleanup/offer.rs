@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use super::list::record_risk;
 use crate::log::Finding;
 use crate::plan::cleanup::{
-    Candidates, CleanupGoal, CleanupPlan, DeletionCost, DeletionPiece, DirDeletion, FreeableLog, FreeableSegment, GroupCommits,
-    StaleFiles, VolumeRemedies,
+    Candidates, CleanupGoal, CleanupPlan, DeletionCost, DeletionPiece, DirDeletion, FreeableLog, FreeableSegment,
+    GroupCommits, StaleFiles, VolumeRemedies,
 };
 use crate::plan::volumes::SpaceFacts;
 use crate::terms::{Order, Timestamp, TopicPartition};
@@ -77,7 +77,8 @@ pub(crate) fn dir_deletions(
             groups_unasked: false,
         });
     }
-    let piece = |of: &FreeableSegment| DeletionPiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) };
+    let piece =
+        |of: &FreeableSegment| DeletionPiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) };
     for (number, log) in logs.iter().enumerate() {
         let past = log.given_up();
         let count = chosen.segment_count(number);

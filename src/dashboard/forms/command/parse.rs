@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use super::help::{self, COMMANDS, CommandHelp, help_of};
 use crate::dashboard::action::{Action, FormKind, Operation, OperationTarget, PaneId};
-use crate::dashboard::kit::{column_named, matching, Sort, SortKey};
+use crate::dashboard::kit::{Sort, SortKey, column_named, matching};
 use crate::dashboard::operation::{self, admin};
 use crate::dashboard::panes::mirror::state::MirrorColumn;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
@@ -266,11 +266,16 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
         }
         _ => LogColumn::parse(name).map(|column| Action::SortBy(directed(column, descending))),
     };
-    action.ok_or_else(|| format!("There is no column named {name}. The columns are: {}", sort_columns(state).join(", ")))
+    action
+        .ok_or_else(|| format!("There is no column named {name}. The columns are: {}", sort_columns(state).join(", ")))
 }
 
 fn directed<C: SortKey>(column: C, descending: Option<bool>) -> Sort<C> {
-    if descending.is_some_and(|wanted| wanted != column.descends()) { Sort::by(column).turned() } else { Sort::by(column) }
+    if descending.is_some_and(|wanted| wanted != column.descends()) {
+        Sort::by(column).turned()
+    } else {
+        Sort::by(column)
+    }
 }
 
 fn decide(words: &[&str], on_loss: OnLoss, state: &State) -> Result<Action, String> {

@@ -580,7 +580,9 @@ impl FreeDialog {
         let mut rows = list.marks(&names).unwrap_or_default();
         let mut take_path = |dir: &Path, path: &[UsageKey], freed| take(&|mark| mark.contains(dir, path), freed);
         for (at, stale) in list.stale.iter().enumerate() {
-            if stale.is_offered() && take_path(&stale.log_dir, &path_of_dir(stale.kind, &stale.dir_name), stale.allocated) {
+            if stale.is_offered()
+                && take_path(&stale.log_dir, &path_of_dir(stale.kind, &stale.dir_name), stale.allocated)
+            {
                 rows.stale.insert(at);
             }
         }

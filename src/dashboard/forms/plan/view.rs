@@ -136,11 +136,8 @@ fn add_keys(dialog: &mut Dialog, plan: &PlanDialog, review: &Review, state: &Sta
     let details = if review.unfolded == Unfolded::Nothing { "Details" } else { "Hide" };
     let has_records =
         state.plan_loss().is_some_and(|loss| loss.entries.iter().any(|entry| entry.first_offset.is_some()));
-    let proceed = if state.session.is_armed() {
-        KeyHint::new("Enter", "Continue")
-    } else {
-        KeyHint::new("w", "Enable changes")
-    };
+    let proceed =
+        if state.session.is_armed() { KeyHint::new("Enter", "Continue") } else { KeyHint::new("w", "Enable changes") };
     let switch = match plan.single_change() {
         Some(change) if matches!(change.act, AdminAction::Balance(_)) => Some("Throttle"),
         None if let Some(wanted) = limits::of_plan(state) => {

@@ -4,9 +4,9 @@ use crossterm::event::KeyCode;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::prose::flow;
 use super::canvas::cells;
 use super::drawn::{ClickTarget, clickable};
+use super::prose::flow;
 use super::theme::Theme;
 
 const GAP: &str = "  ";

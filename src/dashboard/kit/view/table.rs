@@ -16,7 +16,7 @@ use super::canvas::{cells, cut, put, width};
 use super::drawn::{self, ClickTarget, DrawnTable, Resort, clickable};
 use super::names;
 use super::theme::Theme;
-use crate::dashboard::kit::{cursor, natural, SortOrder};
+use crate::dashboard::kit::{SortOrder, cursor, natural};
 use crate::terms::Order;
 
 /// The spaces between two columns.

@@ -7,7 +7,9 @@ use ratatui::text::Span;
 
 use super::rows::rows;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, stacked_bar, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, rows_of, stacked_bar,
+};
 use crate::dashboard::panes::volumes::view::parts::usage_style;
 use crate::dashboard::screen::keymap;
 use crate::dashboard::screen::keymap::{Binding, QUERY_BROKERS, act, binding};

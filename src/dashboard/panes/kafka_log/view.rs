@@ -23,7 +23,9 @@ use super::update::SCOPE_KEY;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::put;
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, with_keys, split_frames, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, rows_of, split_frames, with_keys,
+};
 use crate::dashboard::panes::recovery::view::notes::Viewport;
 use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;

@@ -5,7 +5,7 @@
 
 use std::cmp::Ordering;
 
-use crate::dashboard::kit::{Filter, column_named, cursor, natural, SortKey, Sort};
+use crate::dashboard::kit::{Filter, Sort, SortKey, column_named, cursor, natural};
 use crate::mirror::{FailoverPosition, FlowName, FlowState, Lint, PartitionLag};
 use crate::present::explain;
 use crate::present::mirror::{FailoverLoss, FlowFigures, MirrorFlow, MirrorRead, MirrorState};

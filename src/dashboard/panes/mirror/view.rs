@@ -15,11 +15,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect, Spacing};
 use ratatui::text::Span;
 
-use crate::dashboard::kit::SortKey;
 use super::state::{MirrorColumn, MirrorItem, MirrorPage, MirrorSection, MirrorView, title};
 use super::text::{self, loss_label, place, severity_label};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, TableRow, Theme, cells, gauge, split_frames, rows_of};
+use crate::dashboard::kit::SortKey;
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, TableRow, Theme, cells, gauge, rows_of, split_frames,
+};
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::panes::replicas::view::notes;
 use crate::dashboard::screen::keymap::{self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};

@@ -22,7 +22,9 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::is_internal;
 use crate::dashboard::kit::view::canvas::{put, put_right};
 use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, TableRow, Theme, cells, size_bar, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, TableRow, Theme, cells, rows_of, size_bar,
+};
 use crate::dashboard::panes::controller::{ControllerPage, pane_title};
 use crate::dashboard::panes::log::view::LogPane;
 use crate::dashboard::panes::recovery::view::summary::RecoverySummary;

@@ -18,11 +18,13 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use crate::dashboard::kit::SortOrder;
 use super::state::{InputKind, Viewer, WindowPurpose};
 use crate::dashboard::action::{Action, FormKind};
+use crate::dashboard::kit::SortOrder;
 use crate::dashboard::kit::view::canvas::width;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, field_spans, with_keys, split_frames, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, field_spans, rows_of, split_frames, with_keys,
+};
 use crate::dashboard::panes::recovery::view::notes::Viewport;
 use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;

@@ -1,6 +1,5 @@
 //! The keys of the Recovery pane.
 
-use crate::dashboard::state::logs::row::LogId;
 use super::state::detail::PartitionDetail;
 use super::state::{RecoveryPage, RecoveryRow};
 use crate::dashboard::action::{Action, PaneId};
@@ -8,6 +7,7 @@ use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::kit::{FOLD_KEY, cursor};
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::update::common::{notify, set_filter};
 

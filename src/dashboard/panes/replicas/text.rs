@@ -2,7 +2,7 @@
 //!
 //! They describe a *sample*: one poll of the running cluster, or else the leaders and ISRs in this host's metadata log.
 
-use super::state::history::{LagSource, Lag};
+use super::state::history::{Lag, LagSource};
 use super::state::table::{BrokerSummary, BrokerSyncState, ClusterSummary, ReplicaListScope, ReplicaPage};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::dashboard::state::{ScreenSource, State};

@@ -1,6 +1,6 @@
 //! The columns by which the partition table can be sorted.
 
-use crate::dashboard::kit::{column_named, SortKey};
+use crate::dashboard::kit::{SortKey, column_named};
 
 /// A column of the partition table, from left to right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]

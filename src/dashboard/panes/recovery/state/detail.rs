@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use crate::plan::SegmentSummary;
-use crate::log::Finding;
 use crate::dashboard::state::logs::row::{LogId, PartitionRow};
 use crate::dashboard::state::world::World;
+use crate::log::Finding;
+use crate::plan::SegmentSummary;
 use crate::terms::Position;
 
 /// The bytes of a file around a position, and the fields that they decode to.

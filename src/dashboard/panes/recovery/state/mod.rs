@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::column::LogColumn;
-use crate::dashboard::kit::{Direction, Filter, MIN_FOLDED, RowFold, cursor, Sort};
+use crate::dashboard::kit::{Direction, Filter, MIN_FOLDED, RowFold, Sort, cursor};
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::{DirRow, LogId, PartitionRow};
 use crate::dashboard::state::logs::status::RowStatus;

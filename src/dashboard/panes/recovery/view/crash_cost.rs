@@ -9,7 +9,7 @@ use ratatui::text::Span;
 use super::notes::TextBox;
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, TableRow, Theme, size_bar, rows_of};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, TableRow, Theme, rows_of, size_bar};
 use crate::dashboard::state::State;
 use crate::dashboard::verdict::wording::dir_label;
 use crate::plan::preflight::ASSUMED_RATES;

@@ -14,10 +14,10 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::{crash_cost, notes};
+use crate::dashboard::kit::minor_label;
 use crate::dashboard::kit::view::canvas::{self, put};
 use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, TableRow, Theme, gauge, names, rows_of};
-use crate::dashboard::kit::minor_label;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::recovery::state::progress::{self, Meter};
 use crate::dashboard::panes::recovery::state::{Digest, LogTable, RecoveryRow};
@@ -101,8 +101,8 @@ impl<'a> Listing<'a> {
             (Some(_), true) => vec![Name, Dir, State, Progress, Segments, Size, Rate, TimeLeft, Loss, Finding],
             (Some(_), false) if !self.world.is_live() => vec![Name, Dir, State, Segments, Size, Loss, Finding],
             (Some(view), false) => {
-                let has_results =
-                    !self.digest.notable.is_empty() || matches!(view.sort.column, LogColumn::Offsets | LogColumn::Finding);
+                let has_results = !self.digest.notable.is_empty()
+                    || matches!(view.sort.column, LogColumn::Offsets | LogColumn::Finding);
                 let results = if has_results { &[Loss, Finding][..] } else { &[] };
                 [&[Name, Dir, State, Segments, Size, CrashCost], results].concat()
             }

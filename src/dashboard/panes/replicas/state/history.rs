@@ -210,7 +210,13 @@ fn infer_lag(leader: &ReplicaRow, end: Offset, source: LagSource) -> Option<Lag>
         let scaled = u128::from(leader.bytes?) * u128::from(records);
         u64::try_from(scaled.checked_div(after(leader.log_start?)?.into())?).ok()
     };
-    Some(Lag { records, bytes: if records == 0 { Some(0) } else { bytes() }, has_exact_bytes: false, source, unknown: 0 })
+    Some(Lag {
+        records,
+        bytes: if records == 0 { Some(0) } else { bytes() },
+        has_exact_bytes: false,
+        source,
+        unknown: 0,
+    })
 }
 
 impl BrokerTrack {

@@ -7,9 +7,11 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::history::{LagHistory, Lag, Track};
+use super::history::{Lag, LagHistory, Track};
 use super::{ClusterView, ReplicaKey};
-use crate::dashboard::kit::{Filter, MIN_FOLDED, RowFold, column_named, cursor, is_internal, is_minor, natural, SortKey, Sort};
+use crate::dashboard::kit::{
+    Filter, MIN_FOLDED, RowFold, Sort, SortKey, column_named, cursor, is_internal, is_minor, natural,
+};
 use crate::observe::cluster::{BacklogMeter, InSyncIn, LagCause, ReplicaRow};
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
 use crate::terms::Order;

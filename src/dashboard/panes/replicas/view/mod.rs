@@ -22,12 +22,15 @@ use ratatui::symbols::Marker;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Axis, Block, Borders, Chart, Dataset, GraphType, Padding, Widget as _};
 
-use super::state::history::{Points, Lag};
+use super::state::history::{Lag, Points};
 use super::state::table::{BrokerSummary, BrokerSyncState, ReplicaColumn, ReplicaListScope, ReplicaPage, ReplicaTable};
 use super::text::{ShownSample, connection, freshness, lag_count, lag_size};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::{fold_line, SortKey};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, canvas, cells, gauge, sparkline, thin_line, with_keys, split_frames, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, canvas, cells, gauge, rows_of, sparkline,
+    split_frames, thin_line, with_keys,
+};
+use crate::dashboard::kit::{SortKey, fold_line};
 use crate::dashboard::screen::keymap::{
     self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, QUERY_BROKERS, REVERSE_ORDER, act, binding,
 };

@@ -7,8 +7,8 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use crate::dashboard::action::Action;
-use crate::dashboard::kit::view::{Cell, Prose, Theme, with_keys};
 use crate::dashboard::kit::Filter;
+use crate::dashboard::kit::view::{Cell, Prose, Theme, with_keys};
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::screen::keymap::{Binding, act, binding};
 

@@ -30,7 +30,9 @@ use super::state::outlook::RetentionOutlook;
 use super::text::torn_bytes;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::fold_line;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, names, with_keys, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, names, rows_of, with_keys,
+};
 use crate::dashboard::panes::segments;
 use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;

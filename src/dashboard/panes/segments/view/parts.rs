@@ -10,7 +10,7 @@ use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Prose, Theme, stacked_bar, with_keys, flow};
+use crate::dashboard::kit::view::{Prose, Theme, flow, stacked_bar, with_keys};
 use crate::dashboard::panes::segments;
 use crate::dashboard::state::State;
 use crate::present::admin::freeing::Freeing;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::load::Loads;
-use crate::dashboard::kit::{natural, SortKey, Sort};
+use crate::dashboard::kit::{Sort, SortKey, natural};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, LogUsage, Pressure, VolumeFacts, VolumeRow};

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use self::items::{FilesOfLog, UsageItem, UsageKey, VolumeColumn, VolumeSorts, entries_of};
 use self::load::Loads;
 use self::usage::{DirNotes, Samples, VolumeSums};
-use crate::dashboard::kit::{Filter, cursor, Sort};
+use crate::dashboard::kit::{Filter, Sort, cursor};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::{Remedy, RemedyAction, RowName, outside_name};
 use crate::plan::volumes::{FileUsage, LogUsage, Past, VolumeFacts, VolumeReport, VolumeRow};

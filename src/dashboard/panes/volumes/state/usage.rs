@@ -174,7 +174,8 @@ impl Samples {
 
     /// Returns all samples in the form that growth rates are computed from.
     pub(crate) fn to_vec(&self) -> Vec<UsedSample> {
-        let points = self.by_volume.iter().flat_map(|(volume, points)| points.iter().map(move |point| (volume, *point)));
+        let points =
+            self.by_volume.iter().flat_map(|(volume, points)| points.iter().map(move |point| (volume, *point)));
         points.map(|(volume, (at, used))| UsedSample { at, volume: volume.clone(), used }).collect()
     }
 
@@ -210,7 +211,13 @@ pub(crate) struct UsagePoint {
 
 impl UsageHistory {
     /// Returns `None` if none of `samples`, which are oldest first, is before `now`, and the segments show no growth.
-    fn of(measure: Measure, past: Option<&Past>, samples: &[(Timestamp, u64)], now: Timestamp, current: u64) -> Option<Self> {
+    fn of(
+        measure: Measure,
+        past: Option<&Past>,
+        samples: &[(Timestamp, u64)],
+        now: Timestamp,
+        current: u64,
+    ) -> Option<Self> {
         let now = now.0;
         let earlier = samples.iter().filter(|sample| sample.0.0 < now);
         let mut known: Vec<(i64, u64)> = earlier.map(|&(at, used)| (at.0, used)).collect();

@@ -27,9 +27,11 @@ use ratatui::widgets::{Paragraph, Widget as _};
 
 use self::parts::frame;
 use crate::dashboard::action::{Action, FormKind, Operation};
-use crate::dashboard::kit::{Direction, Sort};
 use crate::dashboard::kit::view::canvas::cut;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, size_bar, split_frames, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, TableRow, Theme, cells, rows_of, size_bar, split_frames,
+};
+use crate::dashboard::kit::{Direction, Sort};
 use crate::dashboard::panes::segments::view::partition;
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::VolumesView;

@@ -9,7 +9,10 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Axis, Chart, Dataset, GraphType, Widget as _};
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, TableRow, Theme, cells, size_bar, sparkline, stacked_bar, thin_line, flow, rows_of};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, PaneFrame, Prose, TableRow, Theme, cells, flow, rows_of, size_bar, sparkline, stacked_bar,
+    thin_line,
+};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::usage::{Measure, UsageHistory, UsagePoint, VolumeSums};
 use crate::dashboard::state::State;
