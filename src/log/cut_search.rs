@@ -1,6 +1,6 @@
 //! Finds the position at which a segment is truncated (`LogSegment.truncateTo`).
 
-use super::header_walk::{Halt, HeaderWalk, WalkCursor, last_offset};
+use super::header_walk::{HeaderWalk, WalkCursor, WalkHalt, last_offset};
 use super::offset_search::OffsetSearch;
 use crate::format::batch::Frame;
 use crate::format::legacy_message::{LegacyHeader, MIN_LEN};
@@ -121,13 +121,13 @@ impl HeaderWalk for CutSearch {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let position = self.cursor.position;
         let last_offset = last_offset(frame, header);
         let (base_offset, records, timestamp) = if let Some(header) = header {
             (header.base_offset, u64::try_from(header.records_count).unwrap_or(0), header.max_timestamp)
         } else {
-            let legacy = LegacyHeader::decode(rest).ok_or(Halt::Want(MIN_LEN as u64))?;
+            let legacy = LegacyHeader::decode(rest).ok_or(WalkHalt::Want(MIN_LEN as u64))?;
             // A compressed message hides its base offset. If offsets ascend, its last offset gives the same result.
             (last_offset, 1, legacy.timestamp)
         };

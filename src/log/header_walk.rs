@@ -24,7 +24,7 @@ pub struct WalkedEnd {
 }
 
 /// The reason why a walk cannot go on in its window.
-pub(super) enum Halt {
+pub(super) enum WalkHalt {
     /// It needs this many bytes from its position.
     Want(u64),
     /// Kafka would fail with this error.
@@ -32,24 +32,28 @@ pub(super) enum Halt {
 }
 
 /// Parses the batch at `position`, where `window` starts; `None` at the end of the batches. Only magic 2 has a header.
-pub(super) fn parse_at(window: &[u8], position: u64, len: u64) -> Result<Option<(Frame, Option<BatchHeader>)>, Halt> {
+pub(super) fn parse_at(
+    window: &[u8],
+    position: u64,
+    len: u64,
+) -> Result<Option<(Frame, Option<BatchHeader>)>, WalkHalt> {
     let remaining = len.saturating_sub(position);
     if remaining > HEADER_UP_TO_MAGIC as u64 && window.len() < HEADER_UP_TO_MAGIC {
-        return Err(Halt::Want(remaining.min(HEADER_LEN as u64)));
+        return Err(WalkHalt::Want(remaining.min(HEADER_LEN as u64)));
     }
     match frame(window, remaining) {
         Err(FrameEnd::EndOfLog) => Ok(None),
         Err(FrameEnd::TooSmall { size }) => {
-            Err(Halt::Fatal(format!("the batch at byte {position} has size {size}, below the minimum of 14")))
+            Err(WalkHalt::Fatal(format!("the batch at byte {position} has size {size}, below the minimum of 14")))
         }
         Ok(frame) if frame.is_legacy() => Ok(Some((frame, None))),
         // Kafka reads a full header even if the batch declares a shorter length.
-        Ok(frame) if remaining < HEADER_LEN as u64 => Err(Halt::Fatal(format!(
+        Ok(frame) if remaining < HEADER_LEN as u64 => Err(WalkHalt::Fatal(format!(
             "the file ends inside the header of a batch of {} bytes at byte {position}",
             frame.size
         ))),
         Ok(frame) => match BatchHeader::decode(window) {
-            None => Err(Halt::Want(HEADER_LEN as u64)),
+            None => Err(WalkHalt::Want(HEADER_LEN as u64)),
             header => Ok(Some((frame, header))),
         },
     }
@@ -78,7 +82,7 @@ pub(super) trait HeaderWalk {
     fn cursor_mut(&mut self) -> &mut WalkCursor;
 
     /// Visits the batch at the start of `rest`.
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt>;
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt>;
 
     /// Returns `true` to end the walk early.
     fn is_done(&self) -> bool {
@@ -86,7 +90,7 @@ pub(super) trait HeaderWalk {
     }
 
     /// Handles the end of the batches.
-    fn at_end(&mut self) -> Result<(), Halt> {
+    fn at_end(&mut self) -> Result<(), WalkHalt> {
         Ok(())
     }
 
@@ -106,8 +110,8 @@ impl<W: HeaderWalk> SegmentParser for W {
         }
         match visit_headers(self, window) {
             Ok(()) => {}
-            Err(Halt::Fatal(cause)) => self.on_fatal(cause),
-            Err(Halt::Want(needed)) => {
+            Err(WalkHalt::Fatal(cause)) => self.on_fatal(cause),
+            Err(WalkHalt::Want(needed)) => {
                 let needed = usize::try_from(needed).unwrap_or(usize::MAX);
                 self.cursor_mut().wanted = needed;
                 return Feed::More { needed };
@@ -118,7 +122,7 @@ impl<W: HeaderWalk> SegmentParser for W {
 }
 
 /// Shows `walk` each batch header in `window`, which starts at its position, until it ends or needs more bytes.
-fn visit_headers(walk: &mut impl HeaderWalk, window: &[u8]) -> Result<(), Halt> {
+fn visit_headers(walk: &mut impl HeaderWalk, window: &[u8]) -> Result<(), WalkHalt> {
     let start = walk.cursor().position;
     while !walk.is_done() {
         let WalkCursor { position, len, .. } = *walk.cursor();
@@ -139,8 +143,8 @@ pub(super) fn last_offset(frame: &Frame, header: Option<&BatchHeader>) -> Offset
 }
 
 /// Returns the batch at the start of `rest`, or a request for its bytes.
-pub(super) fn whole_batch<'a>(frame: &Frame, rest: &'a [u8]) -> Result<&'a [u8], Halt> {
-    usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(Halt::Want(frame.size))
+pub(super) fn whole_batch<'a>(frame: &Frame, rest: &'a [u8]) -> Result<&'a [u8], WalkHalt> {
+    usize::try_from(frame.size).ok().and_then(|size| rest.get(..size)).ok_or(WalkHalt::Want(frame.size))
 }
 
 /// How far a [`NextOffsetWalk`] goes.
@@ -192,7 +196,7 @@ impl HeaderWalk for NextOffsetWalk {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let last = last_offset(frame, header);
         let position = self.cursor.position;
         if !self.found {
@@ -269,7 +273,7 @@ impl HeaderWalk for TimeWalk {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let timestamp = match header {
             Some(header) => header.max_timestamp,
             None => LegacyHeader::decode(rest).map_or(Timestamp::NONE, |header| header.timestamp),
@@ -325,7 +329,7 @@ impl HeaderWalk for TransactionWalk<'_> {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, _: &Frame, header: Option<&BatchHeader>, _: &[u8]) -> Result<(), Halt> {
+    fn on_batch(&mut self, _: &Frame, header: Option<&BatchHeader>, _: &[u8]) -> Result<(), WalkHalt> {
         let open = &mut *self.open;
         let Some(header) = header.filter(|header| header.attributes.is_transactional()) else {
             return Ok(());

@@ -5,7 +5,7 @@
 
 use std::cmp::Ordering;
 
-use super::header_walk::{Halt, whole_batch};
+use super::header_walk::{WalkHalt, whole_batch};
 use crate::format::batch::Frame;
 use crate::format::legacy_message::base_offset;
 use crate::format::offset_index::{self, OffsetEntry};
@@ -70,7 +70,7 @@ impl OffsetFinder {
         frame: &Frame,
         last_offset: Offset,
         bytes: &[u8],
-    ) -> Result<Option<u64>, Halt> {
+    ) -> Result<Option<u64>, WalkHalt> {
         if self.search != OffsetSearch::BaseOffset && last_offset < self.target {
             return Ok(None);
         }
@@ -95,19 +95,21 @@ impl OffsetFinder {
 }
 
 /// Returns a batch's base offset, decompressing a message of magic 0 or 1 if necessary.
-pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, Halt> {
+pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offset, WalkHalt> {
     if !frame.is_legacy() {
         return Ok(frame.offset);
     }
     if frame.size > limits::WHOLE_BATCH.bytes() {
-        return Err(Halt::Fatal(format!(
+        return Err(WalkHalt::Fatal(format!(
             "a message of {} bytes at position {position} exceeds the limit of {}",
             frame.size,
             limits::WHOLE_BATCH
         )));
     }
     base_offset(whole_batch(frame, bytes)?, limits::DECOMPRESSED_BATCH.len()).map_err(|error| {
-        Halt::Fatal(format!("a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"))
+        WalkHalt::Fatal(format!(
+            "a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"
+        ))
     })
 }
 

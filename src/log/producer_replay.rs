@@ -1,6 +1,6 @@
 //! Rereads a segment's producer events without verifying checksums (`UnifiedLog.rebuildProducerState`).
 
-use super::header_walk::{Halt, last_offset, parse_at, whole_batch};
+use super::header_walk::{WalkHalt, last_offset, parse_at, whole_batch};
 use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch};
 use super::parser::{Feed, SegmentParser};
 use super::producer_events::{ProducerEvent, ProducerEvents};
@@ -69,7 +69,7 @@ impl ProducerReplay {
     }
 
     /// Processes the batch at the start of `rest`, or the end of the batches.
-    fn step(&mut self, rest: &[u8]) -> Result<(), Halt> {
+    fn step(&mut self, rest: &[u8]) -> Result<(), WalkHalt> {
         let batch = parse_at(rest, self.position, self.len)?;
         let finder = match &mut self.phase {
             ReplayPhase::End(finder) | ReplayPhase::Begin(finder) => Some(finder),
@@ -92,7 +92,7 @@ impl ProducerReplay {
     }
 
     /// Finishes the current search and moves to the next phase.
-    fn found(&mut self, position: Option<u64>) -> Result<(), Halt> {
+    fn found(&mut self, position: Option<u64>) -> Result<(), WalkHalt> {
         match self.phase {
             ReplayPhase::End(_) => {
                 self.end = position.unwrap_or(self.len);
@@ -103,7 +103,7 @@ impl ProducerReplay {
                 // If no batch contains the offset, the range is empty.
                 let begin = position.unwrap_or(self.end);
                 if begin > self.end {
-                    return Err(Halt::Fatal(format!(
+                    return Err(WalkHalt::Fatal(format!(
                         "the batch at offset {} is at byte {begin}, past the end of the range \
                          read ({})",
                         self.from.offset, self.end
@@ -118,14 +118,14 @@ impl ProducerReplay {
         Ok(())
     }
 
-    fn gather(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
+    fn gather(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let Some(header) = header.filter(|header| header.producer_id.is_some()) else {
             return Ok(());
         };
         let mut bytes: &[u8] = &[];
         if header.attributes.is_control() {
             if frame.size > limits::WHOLE_BATCH.bytes() {
-                return Err(Halt::Fatal(format!(
+                return Err(WalkHalt::Fatal(format!(
                     "a control batch of {} bytes at byte {} exceeds the limit of {}",
                     frame.size,
                     self.position,
@@ -134,7 +134,7 @@ impl ProducerReplay {
             }
             bytes = whole_batch(frame, rest)?;
         }
-        let fatal = |error| Halt::Fatal(format!("{error} (control batch at byte {})", self.position));
+        let fatal = |error| WalkHalt::Fatal(format!("{error} (control batch at byte {})", self.position));
         self.events.on_batch(header, bytes).map_err(fatal)
     }
 }
@@ -158,11 +158,11 @@ impl SegmentParser for ProducerReplay {
             };
             match self.step(rest) {
                 Ok(()) => {}
-                Err(Halt::Want(needed)) => {
+                Err(WalkHalt::Want(needed)) => {
                     self.wanted = usize::try_from(needed).unwrap_or(usize::MAX);
                     return Feed::More { needed: self.wanted };
                 }
-                Err(Halt::Fatal(cause)) => {
+                Err(WalkHalt::Fatal(cause)) => {
                     self.fatal = Some(cause);
                     self.phase = ReplayPhase::Done;
                 }

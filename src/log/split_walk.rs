@@ -1,6 +1,6 @@
 //! Where a segment whose offsets span more than 2^31 is split (`LocalLog.splitOverflowedSegment`).
 
-use super::header_walk::{Halt, HeaderWalk, WalkCursor, last_offset};
+use super::header_walk::{HeaderWalk, WalkCursor, WalkHalt, last_offset};
 use super::index_builder::{IndexBuilder, IndexError};
 use super::offset_search::base_of;
 use super::parser::SegmentLimits;
@@ -85,7 +85,7 @@ impl SplitWalk {
         self.split
     }
 
-    fn close_piece(&mut self) -> Result<(), Halt> {
+    fn close_piece(&mut self) -> Result<(), WalkHalt> {
         let Some(mut open) = self.open.take() else {
             return Ok(());
         };
@@ -117,12 +117,12 @@ impl OpenPiece {
     }
 }
 
-fn full(error: &IndexError, position: u64) -> Halt {
+fn full(error: &IndexError, position: u64) -> WalkHalt {
     let cause = match error {
         IndexError::OffsetsGoBack => "offsets go backward at an index entry",
         IndexError::Full(cause) => cause,
     };
-    Halt::Fatal(format!("{cause} at byte {position} while splitting the segment"))
+    WalkHalt::Fatal(format!("{cause} at byte {position} while splitting the segment"))
 }
 
 impl HeaderWalk for SplitWalk {
@@ -134,11 +134,11 @@ impl HeaderWalk for SplitWalk {
         &mut self.cursor
     }
 
-    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Halt> {
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), WalkHalt> {
         let last = last_offset(frame, header);
         let timestamp = match header {
             Some(header) => header.max_timestamp,
-            None => LegacyHeader::decode(rest).map(|header| header.timestamp).ok_or(Halt::Want(frame.size))?,
+            None => LegacyHeader::decode(rest).map(|header| header.timestamp).ok_or(WalkHalt::Want(frame.size))?,
         };
         if self.open.as_ref().is_some_and(|open| !open.fits(last)) {
             self.close_piece()?;
@@ -156,7 +156,7 @@ impl HeaderWalk for SplitWalk {
                 last_offset: last,
             };
             if !open.fits(last) {
-                return Err(Halt::Fatal(format!(
+                return Err(WalkHalt::Fatal(format!(
                     "the batch at byte {position} ends at offset {last}, out of range for a \
                      segment with base offset {base_offset}"
                 )));
@@ -187,10 +187,10 @@ impl HeaderWalk for SplitWalk {
     }
 
     /// Closes the last piece. Kafka fails if bytes remain after the last complete batch.
-    fn at_end(&mut self) -> Result<(), Halt> {
+    fn at_end(&mut self) -> Result<(), WalkHalt> {
         self.close_piece()?;
         if self.cursor.position < self.cursor.len {
-            return Err(Halt::Fatal(format!(
+            return Err(WalkHalt::Fatal(format!(
                 "{} bytes after the last complete batch, at byte {}, belong to none of the new \
                  segments",
                 self.cursor.len - self.cursor.position,

@@ -312,7 +312,7 @@ mod tests {
                 for (key, value) in changes {
                     match value {
                         Some(value) => map.insert(*key, *value),
-                        None => drop(map.remove(*key)),
+                        None => map.remove(*key),
                     }
                 }
             };

@@ -181,7 +181,7 @@ mod tests {
         assert_eq!(count(0), "0");
         assert_eq!(count(999), "999");
         assert_eq!(count(13_900_000), "13,900,000");
-        assert_eq!(offset(crate::terms::Offset(-1)), "-1");
+        assert_eq!(offset(Offset(-1)), "-1");
         assert_eq!(plural(1, "log", "logs"), "1 log");
     }
 

@@ -19,7 +19,7 @@ pub(crate) const MIN_FOLDED: usize = 2;
 pub(crate) const FOLD_KEY: char = 'z';
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Direction {
+pub(crate) enum Direction {
     /// The usual order: names ascending, sizes and severities descending.
     #[default]
     Natural,

@@ -241,7 +241,7 @@ fn sort_table(state: &mut State, action: &Action) {
         (Action::SortBeside(step), PaneId::Volumes) => volumes.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Mirror) => mirror.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Replicas) => {
-            replicas.sort = replicas.sort.beside(&ReplicaColumn::ALL, *step)
+            replicas.sort = replicas.sort.beside(&ReplicaColumn::ALL, *step);
         }
         (Action::SortBeside(step), _) => table.sort = table.sort.beside(&LogColumn::ALL, *step),
         (Action::SortBy(sort), _) => table.sort = *sort,

@@ -187,7 +187,7 @@ fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     if topics.is_empty() || node.records.state.was_migrated() {
         return None;
     }
-    let reason = forgotten_text(&topic_list(topics.into_iter()));
+    let reason = forgotten_text(&topic_list(topics));
     let step = format!("Stop the broker, and keep the -stray dirs. Then run {}.", CommandLine::metadata_check());
     Some(Diagnosis::new("metadata_log", Harm::Loss, reason, step))
 }

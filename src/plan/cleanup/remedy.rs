@@ -589,7 +589,7 @@ pub(crate) fn shorter_retention(logs: &[RetainedLog], now: Timestamp, target: u6
 
 /// A partition and its disk usage.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PartitionBytes {
+pub(crate) struct PartitionBytes {
     pub log_dir: PathBuf,
     pub partition: TopicPartition,
     /// The disk space that all of its files occupy, in bytes.

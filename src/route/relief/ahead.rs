@@ -186,7 +186,7 @@ impl<'a> Planner<'a> {
             match step {
                 RouteStep::Cleanup(volumes) => volumes.iter().for_each(|cleanup| planner.clean_up(cleanup)),
                 RouteStep::AskAboutFiles(asked) if !asked.files.is_unrecognized() => {
-                    planner.apply(&asked.dir, &asked.files)
+                    planner.apply(&asked.dir, &asked.files);
                 }
                 RouteStep::Relieve(ClusterChange { dir, remedy }) => planner.apply(dir, remedy),
                 _ => {}

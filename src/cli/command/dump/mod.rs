@@ -508,7 +508,7 @@ fn quorum_state(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<Dump
                 .with("current_voters", state.current_voters),
         )?,
         Err(error) => {
-            report.finding("malformed", Severity::Fatal, 0, format!("{error}. Kafka would fail to start."))?
+            report.finding("malformed", Severity::Fatal, 0, format!("{error}. Kafka would fail to start."))?;
         }
     }
     Ok(DumpRow::new("summary"))

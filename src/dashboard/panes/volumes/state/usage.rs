@@ -221,9 +221,9 @@ impl UsageHistory {
         let now = now.0;
         let earlier = samples.iter().filter(|sample| sample.0.0 < now);
         let mut known: Vec<(i64, u64)> = earlier.map(|&(at, used)| (at.0, used)).collect();
-        let sampled = known.first().map(|sample| now.saturating_sub(sample.0).min(DAY_MS));
+        let history_ms = known.first().map(|sample| now.saturating_sub(sample.0).min(DAY_MS));
         let known_since = past.and_then(Past::known_since);
-        let span = sampled.max(known_since.map(|since| now.saturating_sub(since.0).max(MIN_SPAN_MS)))?;
+        let span = history_ms.max(known_since.map(|since| now.saturating_sub(since.0).max(MIN_SPAN_MS)))?;
         known.push((now, current));
         let &(first_time, first_value) = known.first()?;
         let grown_since = |time| past.map_or(0, |past| past.grown_since(Timestamp(time)));
