@@ -1,4 +1,5 @@
-//! Finds the segments that are deleted but still exist, and keeps them readable after Kafka has let go of them.
+//! Finds the segments that are deleted but still exist, so that their records can be saved. To *hold* a segment is to
+//! keep its file open, so that it stays readable after Kafka has removed and closed it.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -24,7 +25,7 @@ use crate::terms::Offset;
 /// The descriptors that are left for other work when very many segments are held.
 const SPARE_DESCRIPTORS: u64 = 64;
 
-/// A segment in a `-delete` dir, with the suffix `.deleted`, or without a name.
+/// A segment in a `-delete` dir, with the suffix `.deleted`, or unlinked while the broker still has it open.
 #[derive(Debug, Clone)]
 pub(crate) struct DeletedSegment {
     /// The partition dir. It may be gone too.
@@ -33,7 +34,7 @@ pub(crate) struct DeletedSegment {
     /// Whether its name ends in `.deleted`.
     pub(crate) is_renamed: bool,
     pub(crate) stat: FileStat,
-    /// The broker's descriptor in `/proc`, if the file has no name.
+    /// The path `/proc/PID/fd/N` through which an unlinked file can still be opened. It is `None` for other files.
     descriptor: Option<PathBuf>,
 }
 
@@ -77,9 +78,11 @@ impl DeletedSegment {
         by_path.into_values().collect()
     }
 
-    /// Returns the deleted segments of the partition dir `dir`: those among its `entries`, and its part of `open`.
+    /// Returns the deleted segments of the partition dir `dir`, from its listing `entries` and from `open`, the result
+    /// of `open_in`.
     ///
-    /// Only retention deletes from the start of a log. A later `.deleted` file was replaced by compaction or truncation.
+    /// A `.deleted` file counts only if it comes before the first remaining segment, so that retention deleted it. A
+    /// later one was replaced by compaction or truncation.
     pub(crate) fn of_dir(dir: &Path, entries: &[ListedEntry], open: &[Self]) -> Vec<Self> {
         let listed = entries.iter().filter_map(|file| Self::parse(dir, &file.name, file.stat));
         let mut all: Vec<_> = listed.chain(open.iter().filter(|segment| segment.dir == dir).cloned()).collect();
@@ -160,7 +163,8 @@ impl HeldSegment {
 pub(crate) struct HeldSegments(BTreeMap<PathBuf, HeldSegment>);
 
 impl HeldSegments {
-    /// Opens `segments`. An error shows when a segment is read.
+    /// Opens `segments` and keeps them open, as many as the limit on open files allows. A failure is not reported here:
+    /// `HeldSegment::read` tries again and returns it.
     pub(crate) fn hold(&mut self, segments: Vec<DeletedSegment>) {
         if segments.is_empty() {
             return;

@@ -1,5 +1,6 @@
-//! The replacements for `std::fs` with which krescue changes any file. They resolve paths as `links.rs` describes, and
-//! keep a demo inside its folder.
+//! The replacements for `std::fs` with which krescue changes any file. They add two protections. If root follows a
+//! *user's link* (one that another user can have placed), the call runs with that user's rights; `ResolvedPath` does
+//! that. A demo (a session on sample log dirs) cannot change anything outside its own folder.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -24,7 +25,8 @@ pub(crate) const PRIVATE: u32 = 0o600;
 /// The mode of a file whose rights the umask decides.
 pub(crate) const SHARED: u32 = 0o666;
 
-/// Resolves the path of a change.
+/// Refuses a change outside a demo's folder, then returns the parent directory and the last name of `path`. If that
+/// name is a symbolic link, `changed` says whether the call changes the link itself or its target.
 pub(super) fn place_to_change(path: &Path, changed: Changed) -> io::Result<ResolvedPath> {
     check_confinement(path, changed)?;
     ResolvedPath::of(path)
@@ -101,7 +103,7 @@ fn check_owned(place: &mut ResolvedPath, file: &File) -> io::Result<()> {
     }
 }
 
-/// Checks, without a change, that no link rules out a new owner for `path`.
+/// Fails if `open_attributes` would refuse `path` because a user's link leads to another user's file.
 pub(crate) fn check_attributes(path: &Path) -> io::Result<()> {
     let mut place = place_to_change(path, Changed::Target)?;
     let entry = place.follow(true)?.ok_or(Errno::ENOENT)?;
@@ -188,7 +190,8 @@ pub(super) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
 fn between(from: &Path, to: &Path, call: fn(&ResolvedPath, &ResolvedPath) -> nix::Result<()>) -> io::Result<()> {
     let mut from = place_to_change(from, Changed::Name)?;
     let mut to = place_to_change(to, Changed::Name)?;
-    // A user may change every name in their own directory, so root can link a file from there into its quarantine.
+    // Drop the limit to a user's rights where that user owns the directory. They could change any name there anyway,
+    // and root can then move a file from there into its own backup directory.
     for place in [&mut from, &mut to].into_iter().filter(|place| place.link.is_some()) {
         let owner = place.dir_stat()?.st_uid;
         place.link.take_if(|link| link.user.uid == owner);
@@ -210,7 +213,8 @@ pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
     if !rustix::process::geteuid().is_root() || owner.st_uid == 0 || place.link.is_some() {
         return place.run(create);
     }
-    // Another user must never get hold of a link of root's whose target that user chose.
+    // Root creates the link and changes its owner afterwards only where no other user can rename it in between.
+    // Elsewhere the owner creates it, because a link that belongs to root is trusted.
     if !is_roots_alone(&place.dir_stat()?) {
         return User::owner(owner.st_uid, owner.st_gid).run(create);
     }
@@ -261,7 +265,8 @@ pub(crate) fn create_dir_all(path: &Path, mode: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Resolves the links in the path of a directory, unless that would hide a link of another user from later calls.
+/// Returns the path of a directory with its links resolved. If a user's link is on the way, the path is only made
+/// absolute, so that later calls still meet that link and use that user's rights.
 pub(crate) fn real_dir(path: &Path) -> io::Result<PathBuf> {
     let real = path.canonicalize()?;
     let mut place = ResolvedPath::of(path)?;

@@ -39,7 +39,7 @@ const SHORT_TIMEOUT_TICKS: u32 = 1;
 const MAX_STUCK: usize = 3;
 const HELPER_NAME: &str = "krescue-disk";
 
-/// Which calls on a log dir run on a helper thread. Each level includes those before it.
+/// How closely a log dir is guarded: which calls on it run on a helper thread. Each level includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Care {
     /// Reads that miss the page cache.
@@ -143,6 +143,7 @@ pub(crate) fn watch_failing_dir(log_dir: &Path) {
     take_care(log_dir, Care::Failing);
 }
 
+/// Starts to guard `log_dir` at the level `care`, or raises its level. A level is never lowered.
 fn take_care(log_dir: &Path, care: Care) {
     let mut watched = WATCHED.write().unwrap_or_else(PoisonError::into_inner);
     match watched.iter_mut().find(|(dir, _)| dir == log_dir) {
@@ -185,7 +186,8 @@ pub(super) fn expect_slow_answers() {
     IS_IDLE.set(true);
 }
 
-/// Runs `call`, on a helper thread if `path` is in a log dir that gets at least this `care`.
+/// Runs `call` directly, or on a helper thread with a timeout if the log dir of `path` is guarded at the level `care`
+/// or higher. A `stat` passes `Care::Remote`, for example, and so runs directly on a healthy local disk.
 pub(super) fn guarded<T: Send + 'static>(
     care: Care,
     action: DiskAction,
@@ -213,7 +215,8 @@ pub(crate) fn is_answering_dir(path: &Path) -> bool {
     unless_hung(path, Path::is_dir) == Some(true)
 }
 
-/// Counts the stuck calls in the log dir of `path`. Fails if one makes a call on `path` pointless.
+/// Counts the stuck calls in the log dir of `path`. Fails if there are `MAX_STUCK` of them, or if one is on `path` or
+/// on a directory above it.
 fn stuck_beside(path: &Path) -> Result<usize, Hang> {
     let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
     stuck.retain(|call| call.running.strong_count() > 0);
@@ -363,6 +366,7 @@ struct Wait {
     switches: String,
 }
 
+/// Checks this process's threads at each tick, and reports a call on a log dir that has waited for `TIMEOUT_TICKS`.
 fn run_watchdog() {
     let mut ticks: HashMap<Wait, u32> = HashMap::new();
     loop {

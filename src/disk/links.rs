@@ -1,4 +1,5 @@
-//! Resolves a path so that root lends its rights to no link of another user.
+//! Resolves paths safely when krescue runs as root. The broker's user could replace a segment with a link to
+//! `/etc/shadow`, and root must not read or change that file on their behalf.
 //!
 //! Root walks the path by descriptors, and lets the kernel follow no link on its own. From the first link that another
 //! user can have placed, the rest of the walk and the operation itself run with that user's rights. The kernel then
@@ -67,7 +68,7 @@ pub(super) struct ResolvedPath {
     /// The path of `dir`, for messages.
     dir_path: PathBuf,
     pub(super) name: PathBuf,
-    /// The link whose user's rights apply.
+    /// The first link on the way that another user controls. If it is set, calls run with that user's rights.
     pub(super) link: Option<UserLink>,
     /// Whether the kernel may follow links from here on.
     may_follow: bool,
@@ -128,7 +129,8 @@ impl ResolvedPath {
         Ok(retry_on_intr(|| statat(self.dir(), "", AtFlags::EMPTY_PATH))?)
     }
 
-    /// Opens the file. `flags` must not truncate it, because a hard link shows only on the open file.
+    /// Opens the file. If it turns out to be another user's symbolic or hard link, it is opened again with that user's
+    /// rights. `flags` must not include `O_TRUNC`, which would empty the file before a hard link is noticed.
     pub(super) fn open(&mut self, flags: OFlag, mode: u32) -> io::Result<File> {
         let mode = nix::sys::stat::Mode::from_bits_truncate(mode);
         loop {
@@ -173,7 +175,8 @@ impl ResolvedPath {
         opened.ok().map(File::from)
     }
 
-    /// Returns a descriptor of what the name leads to, which grants neither reading nor writing.
+    /// Follows symbolic links from `name`, and returns an `O_PATH` descriptor of the result, or `None` if it does not
+    /// exist. `is_last` is true if `name` is the file itself, and false for a directory on the way to it.
     pub(super) fn follow(&mut self, is_last: bool) -> io::Result<Option<OwnedFd>> {
         loop {
             let mut flags = OFlags::PATH | OFlags::CLOEXEC;
@@ -222,7 +225,8 @@ impl ResolvedPath {
         Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
     }
 
-    /// Limits the rights to those of the directory's owner, if `file` may be that user's hard link to another's file.
+    /// Checks whether `file` may be a hard link that the directory's owner has made to another user's file. If so, it
+    /// returns `true`, and later calls run with the rights of the directory's owner.
     pub(super) fn find_hard_link(&mut self, file: &Stat) -> io::Result<bool> {
         if self.may_follow || !FileType::from_raw_mode(file.st_mode).is_file() {
             return Ok(false);
@@ -311,8 +315,9 @@ pub(super) fn is_roots_alone(dir: &Stat) -> bool {
 
 /// Returns the link or its directory, whichever belongs to the user who can have placed the link.
 ///
-/// A link on the way to a log dir is the operator's if root owns it, or alone can replace it. In place of one of Kafka's
-/// files or partition dirs both must hold, because the broker's user can rename root's links there.
+/// `None` means that the link is trusted. A link on the way to a log dir is trusted if root owns it, or if only root
+/// can write to its directory. `is_kafkas` marks a link in place of one of Kafka's files or partition dirs. Root must
+/// own both such a link and its directory, because the broker's user can rename root's links there.
 fn controller(link: Stat, dir: Stat, is_kafkas: bool) -> Option<Stat> {
     if is_unprivileged(link.st_uid) {
         (is_kafkas || !is_roots_alone(&dir)).then_some(link)

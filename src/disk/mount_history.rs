@@ -1,6 +1,7 @@
-//! What the kernel shows about the life of a mount, and about the writes to its files. None of it needs root.
+//! Finds out how long a volume has been mounted, and whether writes to it have failed. None of it needs root.
 //!
-//! The time since the boot is no evidence here, because it misses a remount.
+//! A file that was written during the current mount has not lost data in a power cut, because that ends the mount. The
+//! host's uptime cannot show this, because a volume can be mounted again without a reboot.
 
 use std::fs::read_to_string;
 use std::io;
@@ -95,7 +96,8 @@ fn thread_start(stat: &Stat, name: &str) -> Option<u64> {
     (has_name && is_kernel_thread).then_some(stat.starttime)
 }
 
-/// Returns how long the transactions of an ext4 journal have run. They run one after another, so the mount is older.
+/// Returns a lower bound for the age of an ext4 mount: the number of its journal's transactions times their average
+/// duration. They run one after another, so the mount is at least that old.
 fn journal_age(info: &str) -> Option<Duration> {
     let transactions: u64 = info.split(' ').next()?.parse().ok()?;
     let average = info.lines().find_map(|line| line.trim().strip_suffix("ms running transaction"))?;

@@ -53,7 +53,8 @@ impl Ownership {
         Ok(read.flatten().map_err(DiskError::of(DiskAction::Stat, dir))?.0)
     }
 
-    /// Returns what a copy needs while it is being filled, if that differs. Kafka's metadata snapshots are read-only.
+    /// Returns these attributes with the owner's write bit added, or `None` if it is set already. A copy of a read-only
+    /// file, such as a metadata snapshot, needs it while it is being written.
     pub(crate) fn made_writable(&self) -> Option<Self> {
         (self.mode & 0o200 == 0).then(|| Self { mode: self.mode | 0o200, ..self.clone() })
     }
@@ -198,7 +199,7 @@ pub(crate) struct BrokerUser {
     pub(crate) gid: Option<u32>,
 }
 
-/// The owner of new files. Without a known user, the files of each log dir show it.
+/// Chooses the owner of new files: the broker's user if that is known, or else the owner of the log dir's files.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct NewOwner(Option<BrokerUser>);
 
@@ -226,6 +227,7 @@ impl NewOwner {
     pub(crate) fn of_new_file(self, log_dir: &Path) -> Result<Ownership, DiskError> {
         let dir = Ownership::of(log_dir).map_err(DiskError::of(DiskAction::Stat, log_dir))?;
         let file = |name| Ownership::of(&log_dir.join(name)).ok();
+        // Choose an existing file whose owner and mode are copied. Without one, the owner is that of the log dir.
         let model = match file(META_PROPERTIES) {
             // A broker can write to a dir of root's through its group. Its checkpoints then show its user.
             meta if dir.uid == 0 && meta.as_ref().is_none_or(|meta| meta.uid == 0) => {

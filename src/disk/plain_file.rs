@@ -29,10 +29,11 @@ const PAGE: usize = 4096;
 #[derive(Debug)]
 pub(super) struct PlainFile {
     pub(super) file: Arc<File>,
-    /// Its path and the care of its log dir, if that is watched for hangs.
+    /// Its path and which of its reads need a timeout (see `hang.rs`). It is `None` if its log dir is not guarded.
     watched: Option<(PathBuf, Care)>,
     /// Its length when it was opened.
     opened_len: u64,
+    /// The records of which ranges of this file were read. Each read updates them.
     tallies: Vec<Arc<ReadTally>>,
     /// How it is read, which depends on whether it has large holes.
     read: fn(&File, &mut [u8], u64) -> io::Result<usize>,
@@ -172,7 +173,7 @@ fn read_sparse(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usiz
     let mut piece = 16_usize << 10;
     while let Some(rest) = buffer.get_mut(done..).filter(|rest| !rest.is_empty()) {
         let at = position + done as u64;
-        // The length comes first: bytes that a broker appends after the question must not count as a hole.
+        // Get the length before `SEEK_DATA`. Otherwise bytes that a broker appends in between would count as a hole.
         let len = file.metadata().map_or(at, |metadata| metadata.len());
         let data = match rustix::fs::seek(file, rustix::fs::SeekFrom::Data(at)) {
             Err(Errno::NXIO) => len,

@@ -4,13 +4,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-/// The clock of each rate that a limiter of this process has.
+/// The rates in use in this process, each with its *clock*: the time at which all bytes read so far are within that
+/// rate. Each read moves the clock forward, and the reader sleeps until then.
 static CLOCKS: Mutex<Vec<(u64, Weak<Mutex<Instant>>)>> = Mutex::new(Vec::new());
 
 /// A limit in bytes per second. All limiters of one rate share it, so two readers together do not exceed it.
 #[derive(Debug)]
 pub struct ReadRateLimiter {
-    /// The rate, and the time at which it covers all bytes read so far.
+    /// The rate in bytes per second and its shared clock, or `None` without a limit.
     limit: Option<(u64, Arc<Mutex<Instant>>)>,
     /// Ends all waiting when it is set.
     stop: Option<Arc<AtomicBool>>,

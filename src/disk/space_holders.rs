@@ -76,13 +76,14 @@ impl HolderSearch {
         Self { open }
     }
 
-    /// Returns the extents that can be seen to be shared on the volume of `dir`: all or none.
+    /// Returns `Extents::All` if the file system of `dir` reports shared extents, and otherwise `Extents::None`.
     pub(crate) fn visible_extents(dir: &Path) -> Extents {
         let magic = rustix::fs::statfs(dir).ok().and_then(|volume| u32::try_from(volume.f_type).ok());
         if magic.is_some_and(|magic| SHARING.contains(&magic)) { Extents::All } else { Extents::None }
     }
 
-    /// Works like [`Self::find`] for an entry of `dir`, and needs no system call for most.
+    /// Works like [`Self::find`] for an entry of `dir`. It makes no system call if the listing shows that the file has
+    /// no other link, no process has it open, and no extents are to be checked.
     pub(crate) fn find_listed(&self, dir: &Path, file: &ListedEntry, extents: Extents) -> Option<(SpaceHolder, u64)> {
         let is_open = self.open.contains_key(&(file.stat.device, file.stat.inode));
         if file.is_only_name && !is_open && extents == Extents::None {

@@ -1,4 +1,4 @@
-//! The evidence that a file still has the bytes that were read earlier.
+//! Proves that a file has not changed since it was read, so that the saved result of a scan can be used again.
 //!
 //! While a local file system stays mounted, the kernel sets a file's change time on every write, and no user can set it back.
 
@@ -50,7 +50,8 @@ impl FileVersion {
         }
     }
 
-    /// Waits until any further write would get another change time. Returns `None` if that time is in the future.
+    /// Sleeps until the clock has passed the file's change time by one tick, and returns this version. A write within
+    /// the same tick would keep the change time, and go unnoticed. Returns `None` if the change time is in the future.
     #[expect(clippy::disallowed_methods, reason = "the kernel stamps files with the real clock")]
     pub(crate) fn settled(self) -> Option<Self> {
         let changed = Duration::from_nanos(u64::try_from(self.changed_ns).ok()?);
@@ -67,7 +68,8 @@ pub(crate) struct IdentifiedFile {
     pub(crate) file: Box<dyn ReadAt>,
     pub(crate) version: FileVersion,
     pub(crate) owner: u32,
-    /// `None` if the file system cannot show that an inode number was reused.
+    /// The inode number with its generation and birth time, as text. It is `None` if the file system reports neither,
+    /// because a new file could then have the same number unnoticed.
     pub(crate) identity: Option<String>,
 }
 

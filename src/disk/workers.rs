@@ -52,14 +52,16 @@ impl Usage {
         usage.unwrap_or_default()
     }
 
-    /// A network file system reads no blocks, so threads that mostly sleep count too. One of the waits is the pause itself.
+    /// Checks whether the threads have waited for a disk during the last `pause`: they read blocks, or they slept and
+    /// used under a quarter of a core, as on a network file system. The `+ 1` leaves out the caller's own sleep.
     fn has_waited_since(&self, before: &Self, pause: Duration) -> bool {
         let is_idle = pause == MAX_PAUSE && self.cpu.saturating_sub(before.cpu) < pause / 4;
         self.blocks_read > before.blocks_read || is_idle && self.waits > before.waits + 1
     }
 }
 
-/// Calls `work` on `first` threads, and on up to `max` if they wait. It must return once no task is left to begin.
+/// Calls `work` on `first` threads, and adds threads up to `max` once they wait for a disk. `work` must take tasks from
+/// a shared queue, and return when that is empty.
 pub(crate) fn run_workers(first: usize, max: usize, work: &(dyn Fn() + Sync)) -> thread::Result<()> {
     let (end, ended) = mpsc::channel();
     thread::scope(|scope| {
@@ -81,7 +83,7 @@ pub(crate) fn run_workers(first: usize, max: usize, work: &(dyn Fn() + Sync)) ->
         {
             let now = Usage::now();
             if now.has_waited_since(&before, pause) {
-                // A limit on threads only costs time.
+                // If no more threads can be started, the existing ones do all the work.
                 workers.extend((workers.len()..max).map_while(|_| spawn(end.clone()).ok()));
                 break;
             }

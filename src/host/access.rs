@@ -9,7 +9,7 @@ use super::ports::Ports;
 pub(crate) enum Batches {
     /// No batch of a partition is read, apart from the headers before a suspected gap.
     Never,
-    /// Batches are read for a preflight rule or the preview of a repair, as far as the broker's state allows.
+    /// Batches are read when a check or the preview of a repair needs them.
     AsNeeded,
 }
 
@@ -37,9 +37,10 @@ pub(crate) struct HostAccess {
     pub(crate) batches: Batches,
     pub(crate) metadata: WhileRunning,
     pub(crate) network: Network,
-    /// How the listeners of a stopped broker are checked.
+    /// Whether the ports of a stopped broker are bound for a test (`Try`), looked up in `/proc` (`Inspect`) or not
+    /// checked (`Leave`).
     pub(crate) listeners: Ports,
-    /// How the controllers of a stopped broker are checked.
+    /// Whether krescue connects to the controllers of a stopped broker. Only `Try` does.
     pub(crate) controllers: Ports,
 }
 

@@ -37,7 +37,7 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(15);
 /// The time for all requests that compare replicas with one leader. The leaders are asked at once.
 const COMPARISON_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The time for all requests about the copies of one leader. The leaders are asked at once.
+/// The time in which one leader must report its offsets and sizes (`LeaderCopy`). The leaders are asked at once.
 const LEADER_COPY_TIMEOUT: Duration = Duration::from_secs(4);
 /// A search by time reads from the leader's disk, so only this many of its largest logs are searched.
 const MAX_SEARCHES: usize = 50;
@@ -163,7 +163,8 @@ impl ClusterEvidence {
         known.is_some_and(|known| known.isr.iter().any(|id| self.has_answered(partition, *id)))
     }
 
-    /// Updates the partitions of which `image` shows `broker` as the only in-sync replica, although another leads by now.
+    /// Corrects `image`, this host's possibly outdated cluster metadata. Where it shows `broker` as the only in-sync
+    /// replica, but another broker leads by now and `broker` has left the ISR, it gets the current leader and ISR.
     pub(crate) fn update_leaders(&self, image: &mut Arc<MetadataImage>, broker: i32) {
         for (partition, known) in &self.metadata.partitions {
             let stored = image.partition(partition);
@@ -273,7 +274,8 @@ impl Host {
         finding.next(next)
     }
 
-    /// Returns a lookup of the other brokers that each partition is assigned to, and of the evidence about them.
+    /// Returns a function that gives a partition's `Holders`: the other brokers with a replica, their ISR state and log
+    /// end offsets, and how much the leader is proved to have. `others` is `None` if those brokers are unknown.
     pub(crate) fn holders(&self) -> impl Fn(&TopicPartition) -> Holders + Send + Sync + use<> {
         let node_id = self.node_id();
         let replicas = self.replicas();
@@ -504,7 +506,7 @@ async fn compare_with_leader(
     }
 }
 
-/// Returns the leader's copy of each partition.
+/// Asks each leader for the start offsets and the size of its own log of each partition (a `LeaderCopy`).
 ///
 /// A partition is left out if its leader does not answer every request.
 async fn leader_copies(client: &Arc<Client>, leader_ends: LeaderEnds) -> BTreeMap<TopicPartition, LeaderCopy> {

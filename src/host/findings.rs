@@ -23,7 +23,8 @@ use crate::settings::SettingsError;
 use crate::terms::{CommandLine, FileError, IoFailure, rights};
 
 impl Host {
-    /// Returns the findings of opening the host, each with its log dir if it has one.
+    /// Reports the unusable log dirs, an untested Kafka version, unreadable topic settings and a cluster that did not
+    /// answer. Each finding comes with its log dir, if it has one.
     pub(crate) fn findings(&self) -> Vec<(Option<PathBuf>, Finding)> {
         let broken = self.broken.iter().map(|error| {
             if let Some((dir, finding)) = subfolder_finding(error) {
@@ -115,7 +116,8 @@ impl Host {
         Denials { is_broker_user: self.candidate.runs_as_broker_user(), ..Denials::default() }
     }
 
-    /// Returns what krescue may not read of the places that `problems` are about.
+    /// Returns the partition dirs in `problems` that krescue's user may not list. If a partition is reported as stray,
+    /// the metadata log is tested too, because an unreadable one could cause that report.
     pub(crate) fn denials(&self, problems: &[Problem]) -> Denials {
         let mut denials = self.user_denials();
         add_denials(

@@ -81,8 +81,10 @@ pub(crate) struct Host {
     pub(crate) assumes_stop: bool,
     /// The Kafka version whose startup is predicted.
     pub(crate) version: VersionChoice,
-    /// What shows that version, if neither the operator nor the jars do.
+    /// The release that the broker last ran with, and the evidence for it. It is searched only if neither the operator
+    /// nor the jars give the version.
     pub(crate) last_release: Option<LastRelease>,
+    /// Whether the log dirs are from `--log-dirs` or from the configuration.
     pub(crate) named_by: NamedBy,
     pub(crate) launch: Launch,
     context: Arc<Context>,
@@ -246,7 +248,8 @@ impl Host {
         &self.reads.disk
     }
 
-    /// Returns the topic settings, with the cluster metadata if the access allows reading it.
+    /// Returns the topic settings. They include the cluster metadata (the metadata log or ZooKeeper) only if the access
+    /// allows reading it. `current_topics` and `all_topics` override that limit.
     pub(crate) fn topics(&self) -> &TopicSettings {
         let may_read = if self.first_topics.is_zookeeper {
             self.access.network >= Network::ZooKeeper
@@ -262,7 +265,7 @@ impl Host {
         if self.first_topics.is_zookeeper { self.topics() } else { self.all_topics() }
     }
 
-    /// Returns the topic settings with the cluster metadata, for a caller that cannot do without it.
+    /// Returns the topic settings with the cluster metadata, from the metadata log or ZooKeeper, whatever the access.
     pub(crate) fn all_topics(&self) -> &TopicSettings {
         let first = &self.first_topics;
         if first.is_substitute || first.zookeeper.is_some() || first.inspected.is_some() && self.broker_state.is_down()
@@ -276,7 +279,8 @@ impl Host {
         })
     }
 
-    /// Returns this host with the topic settings that `find` gives in place of its own. The first answer is remembered.
+    /// Returns this host with the topic settings that `find` gets from elsewhere, for a metadata log that is
+    /// incomplete. `find` is called only once. Returns `None` if it has found none.
     pub(crate) fn with_substitute(&self, find: impl FnOnce() -> Option<TopicSettings>) -> Option<Self> {
         let topics = self.reads.substitute.get_or_init(find);
         Some(self.with_topics(topics.clone()?))
@@ -354,12 +358,13 @@ impl Host {
 #[derive(Debug, Default)]
 struct DiskReads {
     disk: CachedStorage,
-    /// This is `None` for a host that remembers no file.
+    /// The results of this host's scans of segments. It is `None` for a `live` host, which caches no file.
     scans: Option<Arc<ScanCache>>,
     ignores_saved_scans: AtomicBool,
     /// Whether the broker's last run ended with a disk error.
     had_disk_error: OnceLock<bool>,
     logged_truncations: OnceLock<HashMap<String, Vec<Offset>>>,
+    /// The store of saved scans that the latest `start_check` has used.
     checked_with: Mutex<Option<Arc<ScanStore>>>,
     /// The newest startup facts that were read with batches. A clone with another access reuses their log dirs.
     startup: Mutex<Weak<StartupFacts>>,

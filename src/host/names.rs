@@ -19,7 +19,8 @@ use crate::plan::cleanup::RowName;
 use crate::present::partition_text::MAX_NAMES;
 use crate::terms::{CommandLine, TopicPartition, limits, shell};
 
-/// The selection of this process's command line if it has a whole topic, and the arguments that repeat it.
+/// The partitions that the command line has selected, and its short arguments, if one of them named a whole topic. A
+/// printed command can then repeat `orders` instead of listing each partition.
 static BY_TOPIC: OnceLock<(Vec<TopicPartition>, Vec<String>)> = OnceLock::new();
 
 /// The hashes of the lists that this process has found in the state dir.

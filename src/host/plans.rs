@@ -132,15 +132,17 @@ impl Host {
         Some(store)
     }
 
-    /// Makes every later scan read the bytes that only `prescan` has read, or that a process crash would let it skip.
+    /// Makes later scans read everything again: they ignore the results that `krescue prescan` has saved, and skip no
+    /// batch after a process crash.
     pub(crate) fn ignore_saved_scans(&self) {
         self.reads.ignores_saved_scans.store(true, Ordering::Relaxed);
     }
 
-    /// Returns the use that the latest check has made of the saved scans.
+    /// Returns how much of the saved scans the latest `start_check` has used, and why it did not use the rest.
     pub(crate) fn saved_scan_use(&self, startup: &StartupFacts, plan: &RecoveryPlan) -> SavedScanUse {
         let Some(store) = lock(&self.reads.checked_with).clone() else { return ScanLedger::default().measured(plan) };
-        // The search for lost leader epochs comes before the scan, and reads whole partitions.
+        // A partition whose leader epochs were rebuilt from its batches was read in full before the scan began. Record
+        // its segments as read, so that the report does not count them as skipped.
         for dir in &startup.dirs {
             for log in dir.logs().filter(|log| log.epochs_in_log.is_some()) {
                 for segment in log.scanned() {
@@ -154,7 +156,8 @@ impl Host {
         store.ledger.measured(plan)
     }
 
-    /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.
+    /// Starts a plan that is only reported, and that uses the saved scans. A check resumes from them, and a
+    /// verification reads everything and renews them.
     pub(crate) fn start_check(&self, context: &Context, spec: PlanSpec) -> Result<PlanHandle, EngineError> {
         let mut sources = self.plan_sources(PlanUse::Report);
         sources.stored = self.scan_store(context, &spec).map(Arc::new);
@@ -205,7 +208,7 @@ pub(crate) fn overflow_dir(context: &Context) -> Option<PathBuf> {
     crate::settings::is_writable(dir).then(|| dir.clone())
 }
 
-/// Answers the questions of the proof of a process crash from this host's facts.
+/// Supplies the evidence with which a plan decides that only Kafka's process has crashed, and skips batches.
 #[derive(Debug)]
 struct HostWitness {
     host: Host,

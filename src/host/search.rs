@@ -172,6 +172,7 @@ fn configured(context: &Context, config: &Sourced<PathBuf>, read: ReadConfig) ->
 /// broker cannot be inspected, because the real broker may then use other log dirs.
 fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     let mut found = SearchResult { candidates: Vec::new(), notes: launches.notes.clone() };
+    // First, the launches. Samples that a package has installed are kept aside in `packaged` until the end.
     let mut packaged = Vec::new();
     let is_unclear = launches.unclear_service.is_some();
     for launch in launches.found.iter().filter(|launch| !is_unclear || launch.standing == Standing::Intended) {
@@ -200,10 +201,12 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
         found.candidates = by_log_dirs(launches, &mut found.notes);
         return found;
     }
+    // Next, the configurations in the usual places. A note so far means that something could not be inspected.
     let has_gaps = !found.notes.is_empty();
     let unused = add_configured(&mut found, launches, read);
     if is_unclear {
-        // Only the broker that was seen running is evidence of what the service starts.
+        // A service starts an unknown configuration. Keep only the broker that krescue last saw running, and turn the
+        // others into suggestions.
         let last = launches.last.as_ref().map(|last| &last.config);
         let others = found.candidates.extract_if(.., |candidate| candidate.broker.path.as_ref() != last);
         found.notes.extend(others.filter_map(|other| offer(&other)));
@@ -224,6 +227,8 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
         let known: BTreeSet<PathBuf> = found.candidates.iter().flat_map(BrokerCandidate::real_log_dirs).collect();
         found.candidates.extend(others.into_iter().filter(|other| other.real_log_dirs().is_disjoint(&known)));
     }
+    // Last, the configurations with unused log dirs. Beside another broker, those that are no samples count too. If
+    // nothing else was found, the `packaged` ones count, and the `unused` ones are only suggested.
     let is_empty = found.candidates.is_empty();
     for candidate in packaged {
         if is_empty || !is_sample(&candidate) {
@@ -252,7 +257,7 @@ fn is_sample(candidate: &BrokerCandidate) -> bool {
     is_temporary(candidate) || candidate.broker.log_dirs.value == [Path::new("/var/lib/kafka")]
 }
 
-/// Returns a sentence about a configuration that the search has not chosen.
+/// Returns a note that suggests `--config` for a configuration that the search has not chosen.
 fn offer(candidate: &BrokerCandidate) -> Option<String> {
     let path = candidate.broker.path.as_ref()?;
     let doubt = if candidate.was_used() {
@@ -369,8 +374,10 @@ pub(crate) fn cluster_entry(found: SearchResult) -> Result<ClusterEntry, OpError
 struct ConfigRank {
     is_not_last_run: bool,
     contradicts_log_dirs: bool,
+    /// The file's position among the usual configurations, most likely first, or `usize::MAX` if it has none.
     place: usize,
     last_logged: Reverse<Option<SystemTime>>,
+    /// Whether the file is not named `server.properties`.
     has_other_name: bool,
 }
 
@@ -468,7 +475,8 @@ fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
     has_other_identity || is_dynamic == Some(is_static)
 }
 
-/// A dynamic quorum writes version 1 of `quorum-state`. Before its first startup, it has only the snapshot of its voters.
+/// Checks whether the metadata log belongs to a dynamic quorum, which writes version 1 of `quorum-state`. Before its
+/// first startup, such a quorum has only the snapshot with its voters. Returns `None` if neither file shows it.
 fn is_dynamic_quorum(metadata_log: &Path) -> Option<bool> {
     let Ok(state) = read_text(&metadata_log.join("quorum-state")) else {
         let first_snapshot = metadata_log.join("00000000000000000000-0000000000.checkpoint");

@@ -44,8 +44,10 @@ impl Host {
     pub(crate) fn startup(&self) -> Arc<StartupFacts> {
         let mut known = lock(&self.answers.startup);
         known.upgrade().unwrap_or_else(|| {
+            // Reuse the log dirs that a clone of this host has read with batches, if they are still in memory.
             let shared = if self.skips_batches() { None } else { lock(&self.reads.startup).upgrade() };
             let mut dirs = shared.map_or_else(|| self.read_dirs(), |facts| facts.dirs.clone());
+            // A preview of the steps after a stop treats the running broker's locks as released.
             for dir in dirs.iter_mut().filter(|dir| self.assumes_stop && matches!(dir.lock, LockFacts::Held(_))) {
                 dir.lock = LockFacts::Free;
             }
@@ -78,13 +80,15 @@ impl Host {
             if !self.launch.is_in_container() {
                 facts.config.ports.clone_from(answers.listeners.get_or_init(|| listeners(broker, access.listeners)));
             } else if is_dynamic_controller(broker) {
-                // A container that is down has no name, so the node cannot be distinguished from the other controllers.
+                // Skip the controllers. The host name of a stopped container does not resolve, so this node's own
+                // address would be reported as an unreachable controller.
                 return facts;
             }
             facts.config.controllers = match access.controllers {
                 Ports::Try => self.reads.controllers.get_or_init(|| controllers(broker, Ports::Try)).clone(),
                 other => controllers(broker, other),
             };
+            // Drop the results if a connection failed that the broker would make over another network than krescue.
             let refused = facts.config.controllers.iter().filter(|controller| controller.refused.is_some());
             let mut addresses = refused.flat_map(|controller| Address::parse(&controller.address));
             if !addresses.all(|address| self.launch.reaches_alike(&address)) {
@@ -304,7 +308,8 @@ impl Launch {
     fn unit_user(&self, unit: &str) -> Option<StartupUser> {
         let setting = |key: &str| unit_setting(Path::new("/"), unit, key);
         let Some(name) = setting("User") else {
-            // Any other command than Kafka's own script may change the user, and so may a drop-in that was not read.
+            // Without `User=`, the broker is known to run as root only if the unit runs Kafka's own script and was read
+            // completely. Any other command, or an unread drop-in, may change the user.
             let command = setting("ExecStart")?.value;
             let program = Path::new(command.split_whitespace().next()?).file_stem()?;
             let stays_root = program == "kafka-server-start"

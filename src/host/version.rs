@@ -22,7 +22,7 @@ const OLDEST_OF_4: i16 = 7;
 /// The last Kafka version with ZooKeeper mode.
 const NEWEST_OF_3: KafkaVersion = KafkaVersion::new(3, 9, 0);
 
-/// The damage that the first patch releases of a series treat differently.
+/// The kinds of damage whose recovery differs between patch releases of one series, such as 3.7.0 and 3.7.1.
 const PATCH_DEPENDENT: [FindingCode; 3] =
     [FindingCode::OffsetOverflow, FindingCode::PartitionMetadata, FindingCode::StrayPartition];
 
@@ -108,7 +108,8 @@ pub(crate) struct LastRelease {
     pub(super) version: KafkaVersion,
     /// What shows it, as a clause.
     pub(crate) evidence: String,
-    /// Whether no other patch release with other rules is possible.
+    /// Whether the version is certain enough for every kind of damage. It is `false` if only the series is known, and
+    /// its patch releases recover differently.
     is_exact: bool,
 }
 
@@ -126,7 +127,8 @@ impl LastRelease {
         let of_log =
             || Some(exact(logged_version(candidate, launch).filter(fits)?, "the server log names that version"));
         let of_memory = || {
-            // On a host, missing jars suggest an upgrade, after which the broker may have run unseen.
+            // Trust the jar that krescue last saw only in a container, or if the metadata confirms its series.
+            // Elsewhere, missing jars suggest an upgrade, after which the broker may have run with another version.
             let jar = launch
                 .last_jar
                 .as_ref()
@@ -145,7 +147,7 @@ impl LastRelease {
         };
         let of_metadata = || {
             let KafkaVersion { major, minor, .. } = registered?;
-            // The rules of the series from 3.6 to 4.0 changed with their first patch release.
+            // Assume patch 1 for the series 3.6 to 4.0, whose recovery changed with that patch, and 0 for the others.
             let version = KafkaVersion::new(major, minor, ((3, 6)..=(4, 0)).contains(&(major, minor)).into());
             let evidence = format!("the metadata shows that the broker last ran with {major}.{minor}");
             Some(Self { version, evidence, is_exact: version.patch == 0 })

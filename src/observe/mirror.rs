@@ -2,7 +2,8 @@
 //! commits.
 //!
 //! Nothing is written, and no request creates a topic. Records are fetched from the leaders, up to the last stable
-//! offset. Some details are read in a second pass, because they are needed only once the flows are known.
+//! offset. A *flow* is the replication from one cluster to another. `read_details` is a second pass, for the facts that
+//! are needed only once the flows are known.
 //!
 //! Groups, their members and their commits come from the coordinators. Only the records of `__consumer_offsets` show
 //! when an empty group last committed and when it lost its last member.
@@ -50,7 +51,7 @@ pub(crate) struct LiveRequest<'a> {
     /// The bootstrap address, as the user gave it.
     pub address: &'a str,
     pub now: Timestamp,
-    /// The rule for thinning out offset syncs.
+    /// Which offset syncs (MirrorMaker's pairs of a source and a target offset) are kept, and which are dropped.
     pub thinning: Thinning,
 }
 
@@ -376,8 +377,8 @@ async fn read_group(client: &Client, broker: i32, group: &ListedGroup) -> Result
     Ok(facts)
 }
 
-/// Reads the times for the groups that have checkpoints on the cluster, because their commits expire unless they are
-/// renewed.
+/// Reads from `__consumer_offsets` when each group last committed and when it became empty. It does so only for groups
+/// that have MirrorMaker checkpoints here and no member, because their commits expire unless they are renewed.
 ///
 /// If a partition is unreadable or too long, the times of its groups stay unknown. Brokers have no API for them.
 async fn read_commit_times(client: &Client, described: &ClusterMetadata, facts: &mut MirrorClusterFacts) {

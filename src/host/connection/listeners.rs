@@ -84,7 +84,8 @@ fn check(host: &Host, files: &BrokerFiles, listener: &SecuredListener) -> Vec<Fa
         .collect()
 }
 
-/// Settings from `kafka-configs.sh` replace those of the file, so a fault of the file may not matter.
+/// Lowers the effect of `faults` if the listener has dynamic TLS or SASL settings, or if that is unknown. Settings from
+/// `kafka-configs.sh` replace those of the file, so a fault of the file may not matter.
 fn consider_dynamic_settings(host: &Host, listener: &SecuredListener, faults: &mut Vec<FaultyListener>) {
     // The metadata log of a running broker is read only if a fault depends on it.
     let has_fault = faults.iter().any(|known| known.fault.effect != ListenerEffect::OutOfReach);

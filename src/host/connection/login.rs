@@ -45,7 +45,8 @@ pub(crate) enum LoginChoice<'a> {
 }
 
 impl<'a> LoginChoice<'a> {
-    /// Returns the login that the operator has chosen for the `peers` of `node`, which is this host's if there is one.
+    /// Chooses the login for connections to `peers`: the brokers or the controllers. `--command-config` wins, then the
+    /// login of this host's `node` if the operator has allowed that. Otherwise krescue connects anonymously.
     pub(crate) fn of(context: &'a Context, node: Option<&'a BrokerCandidate>, peers: Peers) -> Result<Self, OpError> {
         if let Some(path) = &context.command_config {
             return Ok(Self::File(path, read_client_properties(path)?));
@@ -55,7 +56,8 @@ impl<'a> LoginChoice<'a> {
         };
         set_offer(login_offer(context, node));
         let listener = PeerListener::of(&node.broker, peers);
-        // The setting applies only where it helps. An explicit request needs an answer, even if that is an error.
+        // An explicit request, as with `--broker-login`, always selects the broker's login. The stored `broker.login`
+        // setting selects it only if the listener needs one.
         if uses_broker_login(context) && (is_requested() || !listener.is_plaintext()) {
             return Ok(Self::Broker(node, listener));
         }
@@ -120,11 +122,14 @@ pub(crate) fn connector_of(properties: Option<&Properties>) -> Result<ClientFact
     ClientFactory::read(&all, &SettingsOwner::Operator, SAMPLE_TIMEOUT)
 }
 
-/// Checks whether the operator has chosen the broker's login, and nothing overrides that choice.
+/// Checks whether `--broker-login` or the stored `broker.login` setting asks for the broker's login, and it may be
+/// used.
 pub(crate) fn uses_broker_login(context: &Context) -> bool {
     (is_requested() || is_remembered()) && may_use_broker_login(context)
 }
 
+/// Checks that this session is on a real broker, has no `--command-config`, and is not forbidden to use the broker's
+/// login.
 fn may_use_broker_login(context: &Context) -> bool {
     context.whose == DataOrigin::Broker && context.command_config.is_none() && broker_login_ban().is_none()
 }
@@ -291,7 +296,8 @@ fn reading_user(
     match named {
         // A container's root reaches only the files of the container.
         Some(user) if user.uid != 0 || launch.is_in_container() => Ok(user),
-        // Whoever can write the configuration chooses the files.
+        // The broker runs as root. If another user owns the configuration, use that user's rights, because they choose
+        // the files.
         Some(root) => Ok(owner(config).unwrap_or(root)),
         None => {
             let log_dirs = candidate.broker.log_dirs.value.iter().map(PathBuf::as_path);

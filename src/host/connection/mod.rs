@@ -209,8 +209,9 @@ pub(crate) fn live_client_with(
 
 /// Returns the credentials for addresses that the operator has named.
 ///
-/// A login comes before the cluster id can be compared. So the broker's password goes only to addresses that the broker
-/// itself would send it to, and the `broker.login` setting does not apply to any other.
+/// A client logs in before it can compare cluster ids, so a mistyped address would get the broker's password. The
+/// broker's login is therefore used only for known listeners of this cluster. For any other address, the `broker.login`
+/// setting is ignored, and `--broker-login` is refused if the login would reveal a secret.
 fn connector_for_named(
     context: &Context,
     login: &LoginChoice<'_>,
@@ -257,7 +258,8 @@ fn listener_addresses(
     if let LoginChoice::Broker(node, _) = login
         && connector.checks_host_name()
     {
-        // The certificate need only have the name that the peers use. Without one in the settings, Kafka takes the host's.
+        // Use the advertised address, because the certificate may have only that name. If the settings have none, use
+        // the address that the broker has registered in the cluster metadata.
         let registered = || {
             let id = host_broker(node)?.node_id;
             login.registered(&*stored_image(context, node, image)?, |broker_id| broker_id == id).pop()
@@ -365,7 +367,7 @@ fn local_listener<'a>(
         LoginChoice::Anonymous | LoginChoice::File(..) => login.protocol(),
     };
     let matching = listeners.iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
-    // The other listeners of a container are often for clients outside, whose addresses need not work here.
+    // In a container, prefer the inter-broker listener. The others often advertise addresses that work only outside.
     let between_brokers = candidate.broker.setting("inter.broker.listener.name").unwrap_or(wanted);
     let matching =
         matching.min_by_key(|listener| is_in_container && !listener.name.eq_ignore_ascii_case(between_brokers));

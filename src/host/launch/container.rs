@@ -34,11 +34,11 @@ const IMAGE_LOGS: [&str; 3] =
 /// The files of the container whose broker this process talks to.
 static ENTERED: RwLock<Option<ContainerFiles>> = RwLock::new(None);
 
-/// An anonymous volume that no container uses, taken as the place of one of the broker's log dirs.
+/// An anonymous volume that no container uses. A removed container may have left one of the broker's log dirs in it.
 #[derive(Debug)]
 pub(crate) struct LeftVolume {
     pub(crate) name: String,
-    /// Its directory, and the log dir that would be in it.
+    /// The volume's directory on this host. `log_dir` is where the log dir would be below it.
     pub(crate) dir: PathBuf,
     pub(crate) log_dir: PathBuf,
     /// Where a container would mount it.
@@ -73,7 +73,7 @@ impl Launches {
             container.is_kafka()
                 && self.found.iter().flat_map(|launch| &launch.docker).all(|busy| busy.id != container.id)
         });
-        // An older container may have the same volume.
+        // Put starting containers first, then the most recently stopped, because an older one may have the same volume.
         docker.order_by_cached_key(|container| Reverse((container.is_starting(), container.state.finished_at())));
         let pod = if self.found.is_empty() { Pod::of_session() } else { None };
         for launch in docker.into_iter().map(of_docker).chain(pod.and_then(of_pod)) {
@@ -123,8 +123,9 @@ impl Launches {
     }
 }
 
-/// Returns the launch of a container in which no broker is running. It is `Intended`, and so counts even without used
-/// log dirs, if the container is a broker that is starting or whose volumes are not mounted.
+/// Returns the launch of a container in which no broker is running. The search for brokers normally accepts it only if
+/// a log dir has a `meta.properties` (`Standing::Possible`). A broker that is starting, or whose volumes are not
+/// mounted, is accepted anyway (`Standing::Intended`).
 fn of_docker(found: DockerContainer) -> Launch {
     let files = ContainerFiles::new(found.mounts(), found.layers().unwrap_or_default());
     let server_logs = match found.log_file() {
@@ -166,7 +167,8 @@ fn of_pod(pod: &'static Pod) -> Option<Launch> {
 }
 
 impl Launch {
-    /// Adds what the engine knows about the container of a running broker.
+    /// Attaches the pod or the engine's container to the launch of a running broker, and replaces its paths with ones
+    /// that still exist after the container stops. `None` only means that there was no more to add.
     pub(super) fn add_engine(&mut self, root: &Path) -> Option<()> {
         self.pod = Pod::of_session();
         self.server_logs.extend(self.pod.map(Pod::server_log));

@@ -29,6 +29,7 @@ const COMPUTED_KEYS: [&str; 4] = ["node.id", "broker.id", "broker.rack", "advert
 /// How an image makes its configuration.
 struct ImageLayout {
     start_script: &'static str,
+    /// The start of the names of the variables that become settings, as `KAFKA_` in `KAFKA_LOG_DIRS`.
     prefix: &'static str,
     /// A file of the operator that is used in place of the variables.
     replacement: Option<&'static str>,
@@ -72,7 +73,7 @@ pub(super) fn key_of(variable: &str, prefix: &str) -> Option<String> {
 /// A container in which no broker is running.
 pub(super) struct IdleContainer {
     pub(super) files: ContainerFiles,
-    /// The layer with the files that the container has written, if that has outlasted it.
+    /// The host directory of the container's writable layer. It is `None` for a pod, which loses it at a stop.
     pub(super) written: Option<PathBuf>,
     pub(super) command: Vec<String>,
     pub(super) variables: BTreeMap<String, String>,
@@ -106,11 +107,12 @@ impl IdleContainer {
     /// A generated file is used if it has every key that the operator has set, and is not older than the operator's
     /// mounted file. Otherwise the settings are derived from the variables, and kept in memory under `derived_path`.
     fn config(&self) -> Option<PathBuf> {
-        // A file of the image is a sample.
+        // Only a file that is mounted or that the container wrote counts. One that came with the image is a sample.
         let is_own = |file: &PathBuf| {
             self.files.is_mounted(file) || self.written.as_ref().is_some_and(|top| file.starts_with(top))
         };
         let generated = GENERATED_CONFIGS.iter().filter_map(|config| self.file(config)).find(is_own);
+        // A configuration that is mounted as a single file is used as it is.
         let is_final = self.files.mounts.iter().any(|(_, host)| Some(host) == generated.as_ref());
         let Some(layout) = LAYOUTS.iter().find(|layout| !is_final && self.file(layout.start_script).is_some()) else {
             return generated;

@@ -15,7 +15,7 @@ use crate::observe::server_log::ContainerExit;
 use crate::observe::{ContainerUnit, Script, find_brokers};
 use crate::terms::Timestamp;
 
-/// Podman restarts a container at once, so one that has waited for this many ms stays down.
+/// Podman restarts a container at once, so one that has been stopped for this many ms will not be restarted.
 const MAX_CLEANUP_MS: i64 = 60_000;
 /// A kill within this many ms after a restart is how an operator ends a crash loop.
 const INTERRUPTED_RUN_MS: i64 = 60_000;
@@ -47,7 +47,7 @@ impl ContainerRun {
         self.restarts > 1
     }
 
-    /// Checks whether the run is known to have been too short for a broker that has served.
+    /// Checks whether the run is known to have lasted less than `SHORT_RUN_MS`.
     pub(crate) fn was_short(&self) -> bool {
         self.exit.started_at.is_some_and(|at| self.exit.at.0 - at.0 < SHORT_RUN_MS)
     }
@@ -145,7 +145,8 @@ impl DockerContainer {
         }
         let ended_runs = || if self.is_answer { self.engine.ended_runs(&self.id, last.exit.at) } else { Vec::new() };
         let Some(started_at) = last.exit.started_at else {
-            // Without its status, only repeated restarts show that the run has failed.
+            // The container has started again, so its state has lost the last exit code. Prefer the engine's events.
+            // Without them, the run counts only after several restarts or a kill for memory.
             let of_state = (self.restart_count > 1 || last.is_out_of_memory).then_some(last);
             return ended_runs().pop().or(of_state);
         };
@@ -171,7 +172,8 @@ impl DockerContainer {
     }
 }
 
-/// A JVM installs its handler before it runs any code of Kafka. Until then, the first process of a container ignores SIGTERM.
+/// Returns `false` if process `pid` is known to have no SIGTERM handler yet. A JVM installs one before it runs any code
+/// of Kafka. Until then, the first process of a container ignores SIGTERM.
 fn may_catch_sigterm(proc: &Path, pid: u32) -> bool {
     let status = std::fs::read_to_string(proc.join(format!("{pid}/status"))).unwrap_or_default();
     let caught = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigCgt:")?.trim(), 16).ok());
@@ -183,7 +185,8 @@ impl Launch {
         self.docker.as_ref().map(|container| (container.engine, container.name()))
     }
 
-    /// Checks whether the container's engine can start the broker at any moment. `None` if it has no engine.
+    /// Checks whether the broker may start at any moment: its container is starting, or `kubectl krescue --hold` is not
+    /// keeping its pod down. Returns `None` without a pod or an existing container.
     pub(crate) fn is_start_pending(&self) -> Option<bool> {
         let by_engine = || Some(self.docker.as_ref()?.now()?.is_starting());
         self.pod.map(|pod| !pod.is_held()).or_else(by_engine)

@@ -64,7 +64,8 @@ pub(crate) struct Launch {
     pub(super) config: PathBuf,
     /// The `--override` values of the command line.
     pub(crate) overrides: Vec<(String, String)>,
-    /// The service that may start the broker with other log dirs than this launch has.
+    /// The name of a unit or script whose command krescue could not work out, or that has several commands. It may
+    /// start the broker with other log dirs than this launch has.
     pub(crate) unclear_service: Option<String>,
     pub(super) cwd: Option<PathBuf>,
     pub(super) variables: BTreeMap<String, String>,
@@ -77,6 +78,7 @@ pub(crate) struct Launch {
     pub(super) last_jar: Option<JarVersion>,
     /// The files that the broker may log to once it has stopped. They need not exist.
     pub(crate) server_logs: Vec<PathBuf>,
+    /// The translation of the container's paths to this host's, if the broker is in a container.
     container: Option<ContainerFiles>,
     /// Its container, if Docker or Podman runs that.
     docker: Option<DockerContainer>,
@@ -85,9 +87,9 @@ pub(crate) struct Launch {
     pub(crate) is_config_derived: bool,
     /// The Docker container that the broker last ran in, if a new one gets the same log dirs.
     last_container: Option<ContainerName>,
-    /// The unit that runs the container. Only the launch of an inspected broker has it.
+    /// The systemd unit that runs the container. It is set only once a command has chosen this broker.
     container_unit: Option<ContainerUnit>,
-    /// What starts and stops the broker. Only the launch of an inspected broker has it.
+    /// What starts and stops the broker. It is set only once a command has chosen this broker.
     pub(crate) service: Option<BrokerService>,
     /// The directories that the unit mounts for the broker alone (`BindPaths=`).
     binds: Option<ContainerFiles>,

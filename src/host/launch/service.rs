@@ -59,7 +59,8 @@ impl Launch {
         else {
             return;
         };
-        // systemd ignores the stop of an inactive unit, and the start of an active one.
+        // Use the container's unit only if it can act on the container as it is now, because systemd ignores the stop
+        // of an inactive unit and the start of an active one. Otherwise Docker or Podman is the service.
         let is_running = self.docker.as_ref().is_some_and(|container| container.pid().is_some());
         self.container_unit = ContainerUnit::of(root, &names).filter(|unit| match unit.is_active {
             Some(true) => is_running || !unit.outlasts_container,
@@ -95,12 +96,13 @@ impl Launches {
         let ours: Vec<&Launch> = defined.filter(|other| real_path(&other.config) == config).collect();
         let seen = ours.iter().find(|other| other.unit.as_deref() == seen_unit);
         let unit = if ours.len() == 1 { ours.first() } else { seen };
-        // A unit that a package has left disabled yields to a program that someone has set up.
+        // Prefer a supervisord program if there is no unit, or only a disabled one that a package has installed.
         if unit.is_none_or(|unit| unit.standing == Standing::Packaged)
             && let Some(program) = self.program_of(&config)
         {
             return Some(BrokerService::Supervisord(program));
         }
+        // `unclear_units` start a broker with an unknown configuration. One counts if the broker was found in it.
         let unclear = self.unclear_units.iter().find(|name| Some(name.as_str()) == seen_unit);
         let name = unclear.cloned().or_else(|| unit?.unit.clone());
         name.or_else(|| snap_unit(&self.root, &config)).map(BrokerService::Systemd)

@@ -65,9 +65,10 @@ pub(in crate::host) struct Launches {
     pub(super) unconfigured: Vec<Launch>,
     /// The broker that krescue last saw running.
     pub(in crate::host) last: Option<LastBroker>,
-    /// The first service whose command is unknown. Any configuration that no other service names may be a stale one.
+    /// The name of the first unit or script that starts a broker with a configuration that krescue cannot work out. If
+    /// it is set, a configuration that is merely found on disk may not be the one in use.
     pub(in crate::host) unclear_service: Option<String>,
-    /// The units that start a broker whose configuration is unknown.
+    /// The names of the systemd units for which no command has a known configuration.
     pub(super) unclear_units: Vec<String>,
     /// A sentence for each broker or file that could not be inspected.
     pub(in crate::host) notes: Vec<String>,
@@ -107,7 +108,8 @@ impl Launches {
         launches
     }
 
-    /// Returns the launch of an inspected broker, and remembers it if the broker is running.
+    /// Returns the launch of the broker that a command has chosen, and remembers it if the broker is running. From then
+    /// on, this process uses the paths and the network of the broker's container, if it has one.
     pub(in crate::host) fn of_candidate(context: &Context, candidate: &BrokerCandidate) -> Launch {
         if context.whose == DataOrigin::Demo {
             return Launch::default();
@@ -132,13 +134,15 @@ impl Launches {
     /// it records the service that may start the broker with other log dirs.
     fn of_configured(context: &Context, candidate: &BrokerCandidate, config: &Path) -> Launch {
         let mut launches = Self::of_host(context);
-        // The instances of a template unit can share one configuration.
+        // Put the candidate's own process and unit first, because instances of a template unit can share a
+        // configuration.
         launches.found.order_by_key(|other| {
             let is_same_process = other.pid.is_some() && other.pid == candidate.pid;
             (!is_same_process, other.unit.is_some() && other.unit != candidate.unit)
         });
         let mut launch = launches.of_config(config, None);
-        // The path of a container's configuration changes when it is recreated, and may change at each start.
+        // If `config` may be an outdated path into a container, find the container by its log dirs instead. The path
+        // changes when the container is recreated, and may change at each start.
         let is_in_store = config.starts_with(docker_dir(&launches.root))
             || config.ancestors().any(|dir| dir.ends_with("containers/storage"));
         let is_outdated = !config.is_file() || is_in_store || Pod::of_session().is_some();

@@ -86,7 +86,9 @@ impl Pod {
         ask(&BrokerPod::of(&json, Some(&self.container)).ok()?)
     }
 
-    /// Makes each printed command one for the workstation, and lets the plugin's copies stand for their originals.
+    /// Prepares this process for the pod. Printed commands begin with `kubectl krescue POD --`, so that they work on
+    /// the operator's workstation. The name in `--command-config` leads to the plugin's copy of that file, and the copy
+    /// of the server log gets the time of its last line as its mtime.
     pub(crate) fn enter(&self) {
         CommandLine::set_program(shell::join(self.plugin_command("--")));
         if let Some(ClientConfigCopy { name, copy }) = &self.client_config {
@@ -127,7 +129,7 @@ impl Pod {
         });
         let program = ["kubectl", "krescue"].map(str::to_owned).into();
         let selection = selection.unwrap_or_else(|| vec!["POD".to_owned()]);
-        // A hold opens the dashboard. A command after `--` has this option itself, if it needs the cluster.
+        // Only `--hold` gets `--command-config`, for the dashboard that it opens. A command after `--` adds its own.
         let login = match &self.client_config {
             Some(config) if last == "--hold" => vec!["--command-config".to_owned(), config.name.clone()],
             _ => Vec::new(),
@@ -209,7 +211,8 @@ impl Pod {
 
     /// Returns a state dir that ends with the pod at the latest.
     pub(crate) fn temporary_state_dir(&self) -> PathBuf {
-        // A container that sees the broker's process ends with it. It stores no backups, so the pod's shared memory is enough.
+        // If krescue's container shares the broker's processes (`targetContainerName`), it ends when the broker does.
+        // Its state then goes to the pod's shared memory, which outlasts it and is large enough without backups.
         let has_target = self.read(|pod| self.own_container(pod)?.get("targetContainerName").map(drop)).is_some();
         let shared = PathBuf::from(SHARED_DIR);
         if has_target && is_writable(&shared) { shared } else { self.dir.join("state") }

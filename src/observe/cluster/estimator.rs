@@ -118,7 +118,8 @@ impl BurstEstimator {
             return None;
         }
         let in_burst = self.last.is_some_and(|(at, _)| at == last.to);
-        // Two bursts between two samples look like one, unless the period is much longer than the sampling interval.
+        // `are_apart` means that the samples are frequent enough to show each burst alone. The burst size is then the
+        // largest recent one. Otherwise two bursts can look like one, and the mean of the finished ones is used.
         let are_apart = period > 3 * (last.from.0 - last.before.0);
         let newest = self.bursts.iter().rev();
         let amounts: Vec<u64> = if are_apart {
@@ -185,8 +186,9 @@ struct Backlog(VecDeque<(Timestamp, u64)>);
 impl BacklogMeter {
     /// Takes a sample, and estimates the replicas that share their broker with others that lag.
     ///
-    /// The rows need their causes and their own estimates. Rows that were estimated here before get the same result.
-    /// The estimates that concern the broker in `focus` do not depend on which other rows were sampled.
+    /// It overwrites `in_sync_in` of those rows, so `causes` and each row's own estimate must be set already. `focus`
+    /// is the broker being watched. Its partitions have backlogs of their own, so that their estimates do not depend on
+    /// which other rows were sampled.
     pub(crate) fn estimate(&mut self, at: Timestamp, rows: &mut [ReplicaRow], focus: Option<i32>) {
         let mut lagging: BTreeMap<_, Vec<&mut ReplicaRow>> = BTreeMap::new();
         for row in rows.iter_mut().filter(|row| !row.is_in_sync()) {

@@ -38,7 +38,7 @@ pub(crate) struct BrokerFocus {
     topics: BTreeMap<String, DescribedTopic>,
     /// When all topics were last described.
     surveyed_at: Option<Timestamp>,
-    /// The topics that the next sample must describe.
+    /// The topics whose leader, ISR or assignment may be changing. The next sample requests their metadata.
     suspects: BTreeSet<String>,
 }
 
@@ -81,7 +81,8 @@ impl BrokerFocus {
     /// Notes the topics whose leader, ISR or assignment may be changing, as `sample` and its `rows` show.
     pub(crate) fn note_changes(&mut self, sample: &ClusterSample, rows: &[ReplicaRow]) {
         let may_change = |row: &&ReplicaRow| {
-            // Only the leader reports a high watermark.
+            // A change is likely if no leader reported a high watermark, if a replica in the ISR is silent or one
+            // outside it answers, or if a replica lags by more than usual.
             !sample.high_watermarks.contains_key(&row.partition)
                 || row.is_in_sync() != row.log_end.is_some()
                 || row.lag_records > Some(0) && row.lag_ms.is_none_or(|ms| ms >= USUAL_LAG_MS)
@@ -96,6 +97,7 @@ impl BrokerFocus {
         self.topics.values().map(|topic| topic.partitions).sum()
     }
 
+    /// Requests the metadata of the topics that are due, or of all topics if a broker has joined or left.
     async fn refresh(&mut self, client: &Client, now: Timestamp) -> Result<(), ClientError> {
         if let Some(topics) = self.due_topics(now) {
             let answer = client.metadata(Some(&topics.iter().cloned().collect::<Vec<_>>())).await?;

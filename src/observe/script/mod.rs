@@ -21,7 +21,7 @@ use super::open_under;
 use super::start_command::{DOUBT, StartCommand, UNKNOWN, best_guess, is_known, is_start};
 use super::unit::read_text;
 
-/// The most assignments in branches that are tried apart.
+/// The most conditional assignments that each get a pass of their own. With more, the command counts as unknown.
 const MAX_BRANCHES: usize = 256;
 
 /// The most files and nested command lines that are read for one script.
@@ -218,13 +218,15 @@ struct ScriptReader {
     depth: usize,
     /// The variable of each assignment in a branch, in order.
     branches: Vec<String>,
-    /// The index in `branches` from which on the assignments to its variable are left out.
+    /// The assignment that this pass skips, as an index into `branches`. Later conditional assignments to the same
+    /// variable are skipped too. It is `None` in the first pass.
     left_out: Option<usize>,
-    /// The index in the history of variables at which a function or a loop starts the broker.
+    /// The length of `variables.history` when a start of the broker was first found inside a function or a loop.
     deferred: Option<usize>,
-    /// The assignments after that index. They may run before the start.
+    /// The assignments that follow such a start in the text. They may still run before it.
     late: BTreeSet<(String, String)>,
     functions: BTreeSet<String>,
+    /// The files and directories that the script may change. Their current contents are not trusted.
     written: Vec<PathBuf>,
     /// Whether the current command may differ from what was read.
     is_guess: bool,
@@ -275,7 +277,8 @@ impl ScriptReader {
             self.naming.get_or_insert_with(|| file.to_owned());
         }
         let text = text.replace("\\\n", " ") + "\n";
-        // Each open block has its last word and, unless it is a branch, the variables from before it.
+        // Each open block has the word that closes it, such as `fi`. A function, a loop or a subshell also has the
+        // variables from before it. A branch has `None`.
         let mut blocks: Vec<(&str, Option<_>)> = Vec::new();
         let mut outer = self.depth;
         let mut before = "";
@@ -352,6 +355,7 @@ impl ScriptReader {
     fn assign(&mut self, name: &str, value: &str) {
         if self.depth > 0 {
             let test = self.test.replace(['"', '{', '}', '[', ']', ' '], "").replace(":-", "");
+            // Recognize a default, as in `[ -z "$NAME" ] && NAME=value`. It does not replace a value that is set.
             let is_default = is_in(&format!("-z${name} test-z${name} x${name}=x x${name}==x"), &test);
             self.branches.push(name.to_owned());
             let left_out = self.left_out.and_then(|branch| self.branches.get(branch));
@@ -443,7 +447,7 @@ impl ScriptReader {
         }
     }
 
-    /// Makes every variable unknown that `text` names.
+    /// Marks every variable that `text` names as a guess, by adding `DOUBT` to its value.
     fn forget(&mut self, text: &str) {
         let is_name = |word: &&str| text == ARGUMENTS || word.contains(char::is_alphabetic);
         for name in text.split(|c| !is_name_char(c) && c != '@').filter(is_name) {
@@ -500,6 +504,7 @@ impl ScriptReader {
                 }
                 break;
             } else if is_in("su sudo runuser envdir chpst -i -u -l -lc --login", name) || !is_known(word) {
+                // These programs and options, or an unknown word, may change any variable of the command after them.
                 let cwd = self.absolute("");
                 self.variables.doubt_all();
                 self.variables.set("PWD", &cwd.to_string_lossy());

@@ -76,7 +76,8 @@ struct SignatureTable {
     signature: Vec<Signature>,
 }
 
-/// A known error. The head of the table describes the fields.
+/// A known error. It matches a text that has all parts of one list in `when`, and no part in `unless`. `is_general`
+/// marks an error that is often only the result of another one, and `next` is the advice.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Signature {

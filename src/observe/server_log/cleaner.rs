@@ -35,7 +35,8 @@ pub(crate) struct CleanerLog {
     pub died: Option<String>,
 }
 
-/// Checks whether a partition is still the one that was marked as uncleanable at a time in Unix ms.
+/// Decides whether a *mark*, Kafka's line that a partition is uncleanable, still applies. It gets the partition and the
+/// line's time in Unix ms.
 type MarkFilter<'a> = &'a dyn Fn(&TopicPartition, i64) -> bool;
 
 /// The cleaner events in one file.

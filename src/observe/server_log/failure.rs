@@ -80,7 +80,8 @@ impl FailureEvidence {
         Some(format!("{} (the log ends after this error)", describe(self.last_error_line(problems, last)?)))
     }
 
-    /// Returns the line that the cause begins with: that of `fatal`, else of `hang`, else of `last_error`.
+    /// Returns the logged problem that best explains the failure: the one that `fatal`, `hang` or `last_error` quotes
+    /// first, tried in this order.
     pub(super) fn main_line<'a>(&self, problems: &'a [LoggedProblem], last: LineTime) -> Option<&'a LoggedProblem> {
         let fatal = self.fatal_lines(problems).map(|lines| lines.main);
         fatal.or_else(|| self.hang_line(problems)).or_else(|| self.last_error_line(problems, last))
@@ -196,10 +197,11 @@ fn describe(problem: &LoggedProblem) -> String {
     }
 }
 
-/// The newest logged reasons why a broker cannot register with its controllers.
+/// The newest logged *obstacles*: the reasons why a broker cannot register with its controllers.
 #[derive(Debug, Default)]
 pub(super) struct RegistrationObstacles {
-    /// An error from a controller. It wins, because the broker needs only one of its connections.
+    /// The newest error that a controller has answered with. It is preferred to `connection`, the newest failed
+    /// connection, because the broker needs to reach only one controller.
     answer: Option<(LineTime, String)>,
     connection: Option<(LineTime, String)>,
     expects_exception: bool,

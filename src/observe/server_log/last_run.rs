@@ -40,7 +40,7 @@ pub(crate) struct LastRun {
     pub(crate) began_at: Option<Timestamp>,
     /// When Kafka last ran out of space, if that keeps it from starting or from staying up.
     pub(crate) out_of_space_at: Option<Timestamp>,
-    /// Whether the last run that served has logged its own end on a full volume.
+    /// Whether the last run that was up, and that no signal ended, died because a volume was full.
     pub(crate) has_served_until_full: bool,
     /// The error of the run before, if this startup was ended from outside. An operator does that to a crash loop.
     pub(crate) earlier_error: Option<String>,
@@ -50,7 +50,7 @@ pub(crate) struct LastRun {
     pub(crate) failed_startups: u64,
     /// Those startups, as far as the log shows them, oldest first.
     pub(crate) failed: Vec<StartupAttempt>,
-    /// The log dirs that the newest startup with any names, as the broker sees them.
+    /// The log dirs, as the broker sees them, from the newest startup that has logged any.
     pub(crate) log_dirs: Vec<String>,
     /// The Kafka version that the last process has logged.
     pub(crate) version: Option<KafkaVersion>,
@@ -236,7 +236,8 @@ pub(super) fn newest_failure(startups: &LoggedStartups) -> Option<&LoggedProblem
     failure(last)
 }
 
-/// Returns how the process of `startup` ended, and the time if a line shows it.
+/// Returns how the process of `startup` ended, and the time if a line shows it. `is_excerpt` marks a log without
+/// timestamps, such as a pasted stack trace. A last error in it counts as the end even without a fatal line.
 fn end_of_startup(startup: &LoggedStartup, is_excerpt: bool) -> (ProcessEnd, Option<LineTime>) {
     let fatal_at = startup.fatal_at();
     if let StartupEnd::Died { cause } = startup.end_if_gone()

@@ -75,9 +75,10 @@ struct Events {
     layout: LayoutProof,
     /// Whether the layout has `[thread]: ` before each message. Some of Kafka's own messages start like that.
     has_thread_label: bool,
+    /// The errors that a start script or the JVM has printed outside Kafka's logging.
     excerpt: Excerpt,
     symptoms: Symptoms,
-    /// Whether a line has given an event. The excerpt is then of no use.
+    /// Whether a log line has given an event. The errors in `excerpt` are then dropped, because Kafka ran after them.
     has_reported: bool,
 }
 
@@ -166,6 +167,8 @@ impl ServerLogReader {
 }
 
 impl Events {
+    /// Handles one line. A line with a time and a level may be an event. Other text may be the exception of the
+    /// previous event, or the output of a script.
     fn entry(&mut self, entry: RedactedLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
         self.symptoms.take(entry);
         match entry {
@@ -273,7 +276,7 @@ impl Events {
     }
 }
 
-/// Holds back the events of a metadata log truncation until the node's role is known.
+/// Delays the events of a metadata log truncation until a line shows whether the quorum has another voter.
 #[derive(Debug, Default)]
 struct TruncationFilter {
     held: Vec<TimedEvent>,

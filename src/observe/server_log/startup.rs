@@ -184,6 +184,7 @@ impl LoggedStartup {
         self.accepts_exception = self.troubles.len() > before;
     }
 
+    /// Applies one event: it advances the phase or the progress, ends the startup, or becomes a problem.
     fn take_event(&mut self, TimedEvent { time, event }: TimedEvent) {
         match self.emptied_by(event) {
             StartupEvent::LoadingLogs => self.enter(StartupPhase::Loading),
@@ -247,7 +248,7 @@ impl LoggedStartup {
             StartupEvent::Fatal(text) => self.die(time, text),
             StartupEvent::Error(text) if text.starts_with(LOADING_FAULT) => self.loading_fault(time, text),
             StartupEvent::Error(text) if text.starts_with(RAFT_CLIENT) => self.retried(time, text),
-            // Kafka logs the same for each replica that a reassignment adds.
+            // Ignore this unless a log dir has failed. Kafka logs the same for each replica that a reassignment adds.
             StartupEvent::RecreatedEmpty { .. } if !self.dirs.iter().any(|dir| dir.offline || dir.failed > 0) => {}
             event @ (StartupEvent::Cut { .. }
             | StartupEvent::InvalidMessages { .. }
@@ -277,6 +278,7 @@ impl LoggedStartup {
         StartupEvent::Cut { log, dir, base_offset, offset }
     }
 
+    /// Advances to a later phase. The problems so far did not stop the startup, so they explain no later failure.
     fn enter(&mut self, phase: StartupPhase) {
         if phase > self.phase {
             self.phase = phase;
@@ -327,7 +329,7 @@ impl LoggedStartup {
         self.working.insert(log, work);
     }
 
-    /// Marks the partition dir `name` as finished and frees its thread. `partition` is its name in the recovery lines.
+    /// Marks the partition dir `name` as finished, and its lane as idle. `partition` is its name in the recovery lines.
     fn free(&mut self, dir: &str, name: &str, partition: &str, took_ms: Option<u64>) {
         let work = self.working.remove(partition);
         let lane = work.map(|work| work.lane);
@@ -551,7 +553,8 @@ pub(super) fn is_checksum_error(exception: &str) -> bool {
 /// Returns the harmless ones among the paths of stray dirs.
 type Selector = dyn Fn(Vec<String>) -> BTreeSet<String> + Send + Sync;
 
-/// Asks its selector once about each stray of the newest startup.
+/// Hides the reports of harmless stray partitions. `select` decides which are harmless, and `kept` has the paths that
+/// it has already found not to be.
 pub(crate) struct StrayFilter {
     select: Box<Selector>,
     kept: BTreeSet<String>,

@@ -118,7 +118,8 @@ pub(crate) struct Symptoms {
     is_starting: bool,
     /// Whether the last change of the Raft state left this node without a leader.
     lacks_raft_leader: bool,
-    /// Whether the process shows that the broker is up. Its log need not have the line that says so.
+    /// Whether the caller knows that the broker is up. Lines are then not skipped as part of a startup (`is_starting`),
+    /// even if the log lacks "Kafka Server started".
     is_known_up: bool,
     open: Option<OpenLine>,
     last: Option<LineTime>,
@@ -188,7 +189,8 @@ impl Symptoms {
         } else if message.ends_with("Kafka Server started")
             || message.ends_with("] started") && message.contains("[KafkaServer ")
         {
-            // The fetchers and the coordinators begin before the startup ends.
+            // Keep the failed partitions and the coordinators' errors, which can occur before the startup ends and
+            // last.
             let failed_partitions = std::mem::take(&mut self.failed_partitions);
             let mut errors = std::mem::take(&mut self.errors);
             errors.retain(|error| error.kind == ErrorCauseKind::CoordinatorState);
@@ -214,7 +216,8 @@ impl Symptoms {
         }
     }
 
-    /// Follows the Raft state. A lost quorum is over when this node leads or follows again.
+    /// Returns whether `message` shows that the quorum has no leader. When this node becomes a leader or a follower
+    /// again, the earlier errors of that kind are removed.
     fn shows_lost_quorum(&mut self, message: &str) -> bool {
         let is_of_raft = message.starts_with(RAFT_CLIENT);
         if is_of_raft && let Some(state) = after(message, "Completed transition to ") {
@@ -361,7 +364,8 @@ impl Symptoms {
         };
         let at = self.now();
         let fetches = self.failed_fetches.entry(leader).or_default();
-        // A log at level WARN shows no fetcher's start. A timeout explains a pause, but a refusal takes no time.
+        // Detect a new outage by the pause before it, because a log at level WARN does not show a fetcher's start. A
+        // timeout can explain a long pause, but a refused connection fails at once.
         let is_same_outage = if has(&[REFUSED]) {
             fetches.times.is_ongoing(at, FailedFetches::MAX_SILENCE_MS)
         } else {

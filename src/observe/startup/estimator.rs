@@ -26,9 +26,9 @@ use super::log_bytes::as_float;
 
 /// The fixed cost of a batch, as the number of bytes that take equally long to read.
 pub(super) const BATCH_COST: f64 = 16_384.0;
-/// The extra time for the first byte, as a multiple of the time after warm-up.
+/// The extra time that a cold JVM needs for a byte, as a multiple of the time after JIT warm-up.
 const COLD: f64 = 2.2;
-/// The cost after which that extra time has fallen to about a third.
+/// The cost after which the extra time of `COLD` has fallen to about a third.
 const WARM_UP: f64 = 600e6;
 /// The window of the displayed rate, in ms.
 const WINDOW_MS: i64 = 10_000;
@@ -170,7 +170,8 @@ impl Estimator {
         times.push(likely);
         let (best, worst) =
             times.iter().fold((likely * 0.9, likely * 1.1), |(best, worst), time| (best.min(*time), worst.max(*time)));
-        // If the JIT compiler gets no CPU time, the current speed never improves.
+        // `warm` is the factor by which warm-up shortens the remaining time. The pessimistic bound takes it out again,
+        // because the speed never improves if the JIT compiler gets no CPU time.
         let warm = ahead(last.all_cost, left.all_cost) / boost(last.all_cost);
         Some(TimeEstimate {
             least_ms: whole_ms(f64::midpoint(best, likely)),
@@ -187,7 +188,8 @@ impl Estimator {
         speed.is_some_and(|speed| speed.bytes.is_finite() && speed.on_processor >= 1.0)
     }
 
-    /// Returns how the `threads` shared the CPUs while `left` was measured; `None` until there are two samples.
+    /// Returns how busy this log dir's `threads` were in the sampled window, and how long they waited for a CPU. `left`
+    /// is the dir's own estimate. Returns `None` until there are two samples.
     pub(super) fn share(&self, left: TimeEstimate, threads: usize) -> Option<DirCpuUse> {
         let first = self.samples.front()?;
         let last = self.samples.back()?;
@@ -305,7 +307,8 @@ pub(super) struct DirCpuUse {
     pub(super) waited: f64,
 }
 
-/// Returns when the last of `dirs` ends, in ms from now.
+/// Returns when the last of `dirs` ends, in ms from now. That is the slowest dir's own estimate, moved toward the time
+/// that all dirs would need with evenly shared CPUs, as far as its threads now wait for a CPU.
 pub(super) fn last_end_ms(dirs: &[DirCpuUse]) -> Option<i64> {
     let slowest = dirs.iter().max_by_key(|dir| dir.left_ms)?;
     let alone = as_float(slowest.left_ms);

@@ -41,7 +41,7 @@ pub(crate) struct InferredStartup {
     partitions: InferredPartitions,
     open: OpenFileTracker,
     ports: Vec<u16>,
-    /// The sockets that were listening on those ports before the broker could.
+    /// The inodes of other processes' sockets on `ports`: those that were listening before the broker began to load.
     others: Vec<u64>,
     /// The reason why the server log is unavailable, as a clause.
     pub(super) no_log: String,
@@ -114,7 +114,8 @@ impl InferredStartup {
         }
     }
 
-    /// Waits for the recovery threads. If segments or a client port are open without them, loading has already ended.
+    /// Checks whether loading has begun, which recovery threads show. If segments or a client port are open without
+    /// such threads, loading has already ended.
     fn poll_for_loading(&mut self, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
         self.polls += 1;
         if threads > 0 {
@@ -205,7 +206,7 @@ struct InferredPartition {
 
 #[derive(Debug)]
 struct InferredDir {
-    /// Its `logs` are empty.
+    /// The log dir. Its partitions were moved from here to `InferredPartitions::logs`.
     loaded: LoadedDir,
     /// The number of its finished partitions, and of all.
     done: u64,
@@ -361,7 +362,8 @@ impl InferredPartitions {
 }
 
 impl InferredPartition {
-    /// Updates the segment count if the dir has changed.
+    /// Updates `segments_done` from the newest producer snapshot, if the partition dir has changed. A segment is done
+    /// once there is a snapshot at its end.
     fn poll(&mut self, began_s: i64, now: Timestamp) {
         if self.log.bytes() == 0 {
             self.segments_done = self.log.segments.len();

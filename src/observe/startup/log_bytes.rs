@@ -41,7 +41,7 @@ impl LogBytes {
         self.bytes() + self.silent()
     }
 
-    /// Returns the bytes read while the partition is opened, which Kafka does not log.
+    /// Returns the bytes of the extra passes that rebuild missing indexes. Kafka logs nothing during them.
     pub(crate) fn silent(&self) -> u64 {
         let again = |segment: &SegmentToRecover| segment.bytes * segment.passes.saturating_sub(1);
         self.segments.iter().map(again).sum()

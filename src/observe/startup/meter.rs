@@ -122,6 +122,7 @@ impl StartupMeter {
                 dir.update_estimate(now_ms, all_cost, all_left, threads);
             }
         }
+        // Shorten the estimates, because the slowest dir gets more CPU time once the others have finished.
         let shares: Option<Vec<_>> = self.dirs.iter().map(DirMeter::share).collect();
         if let Some(end) = shares.as_deref().and_then(last_end_ms) {
             for left in self.dirs.iter_mut().filter_map(|dir| dir.progress.left.as_mut()) {
@@ -265,7 +266,7 @@ struct DirMeter {
     done_bytes: u64,
     done_cost: f64,
     lanes: Vec<Lane>,
-    /// The measured bytes read per estimated byte.
+    /// The correction for the estimates in `lanes`: what the threads' counters show, divided by what was estimated.
     ratio: f64,
     /// The bytes read of each partition in progress, by index into `logs`. They never decrease.
     in_progress: BTreeMap<usize, u64>,
@@ -354,8 +355,8 @@ impl DirMeter {
         }
     }
 
-    /// Positions the threads by their read counters. `reads` holds the counters before and after the server log was
-    /// read.
+    /// Updates the bytes done. The server log gives the finished segments, and the read counters add the position
+    /// inside the current ones. `reads` holds the counters before and after the server log was read.
     ///
     /// Only the sum is reliable: threads are matched to partitions by their order, which may be wrong.
     fn place(&mut self, startup: &LoggedStartup, reads: Option<&ReadCounters>) {
@@ -416,8 +417,9 @@ impl DirMeter {
         within
     }
 
-    /// Narrows the read ratio: the counters cover at least the finished segments, and at most those plus the segments
-    /// in progress.
+    /// Adjusts `ratio` so that the counters cover at least the finished segments, and at most those plus the segments
+    /// in progress. The second bound does not hold while a partition has indexes left to rebuild, which Kafka does not
+    /// log.
     fn learn(&mut self, before: &[ThreadReads], after: &[ThreadReads]) {
         let (logged, current) = self.logged();
         let waits_silently = (self.logs.iter().zip(&self.is_done)).any(|(log, is_done)| !is_done && log.silent() > 0);
@@ -510,6 +512,7 @@ fn share(number: u64, part: u64, whole: u64) -> u64 {
     u64::try_from(share).unwrap_or(u64::MAX)
 }
 
+/// Returns `reads / ratio`.
 fn over(reads: u64, ratio: f64) -> u64 {
     scaled(reads, 1.0 / ratio)
 }

@@ -36,7 +36,7 @@ const CLOCK_SLACK_MS: i64 = 5000;
 /// tenth of a second.
 pub(crate) const SETTLE: Duration = Duration::from_secs(3);
 
-/// How often the process is asked for what its log lacks.
+/// The interval at which `add_unlogged` checks the recovery threads and the open ports.
 const SIGNS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The pause between two searches for a better log is this many times as long as the last search. A broker can have
@@ -82,6 +82,7 @@ pub(crate) struct StartupWatch {
     next_search: Option<Instant>,
     last_poll: Option<Instant>,
     signs: ProcessSigns,
+    /// The filter that removes harmless stray partitions from the reported problems, if the caller has set one.
     pub(crate) strays: Option<StrayFilter>,
 }
 
@@ -104,8 +105,8 @@ struct Reported {
 }
 
 impl StartupWatch {
-    /// `process` is known if the broker runs on this host, and the `logs` that it reads if its log dirs are visible.
-    /// The broker counts as up once it has opened one of `ports`.
+    /// Creates a watch. `process` is the broker, if it runs on this host. `logs` are the partitions and segments that
+    /// it will recover, if its log dirs are visible. The broker counts as up once it has opened one of `ports`.
     pub(crate) fn new(
         process: Option<ProcessIdentity>,
         events: EventSource,
@@ -206,7 +207,8 @@ impl StartupWatch {
         if self.process.is_some() && self.events.log().is_some_and(LogSource::is_silent) && !self.signs.is_only_source {
             return None;
         }
-        // A log of warnings has no first line of a process, but it has the fatal error of an earlier one.
+        // Ignore a startup that is older than the process. A log at level WARN has no line for the beginning of a
+        // startup, so its end is compared instead.
         match (self.began_ms, startup.began.or_else(|| startup.ended_at()), self.events.zone_ms()) {
             (Some(process), Some(began), Some(zone)) => (began.0 - zone >= process - CLOCK_SLACK_MS).then_some(startup),
             _ => Some(startup),
@@ -475,6 +477,7 @@ impl StartupWatch {
         }
     }
 
+    /// Switches to the server log that `process` has open, if a search is due and it is another file than the current.
     fn search_log(&mut self, process: ProcessIdentity) {
         let has_ended = self.startup().is_some_and(|startup| startup.end.is_some());
         let began = Instant::now();
@@ -511,7 +514,8 @@ impl StartupWatch {
         }
     }
 
-    /// Takes the recovery threads as the beginning of the loading, and an open client port as the end of the startup.
+    /// Adds the events that the server log lacks: `LoadingLogs` if recovery threads exist, and `Started` if a client
+    /// port is open.
     fn add_unlogged(&mut self, process: ProcessIdentity) {
         let phase = self.startup().map(|startup| startup.phase);
         let is_due = self.signs.last.as_ref().is_none_or(|(at, _)| at.elapsed() >= SIGNS_INTERVAL);
@@ -524,7 +528,8 @@ impl StartupWatch {
         } else {
             is_listening(Path::new(PROC), process.pid, &self.signs.ports).then_some(StartupEvent::Started)
         };
-        // The log gets one interval to report a change itself, or an error such as that of a second listener.
+        // After a change, add the event only when two checks in a row agree. That gives the log time to report the step
+        // itself, or an error such as a second listener that cannot bind.
         let is_settled =
             self.signs.last.replace((Instant::now(), seen.clone())).is_none_or(|(_, before)| before == seen);
         if is_settled && let Some(event) = seen {

@@ -137,7 +137,8 @@ impl UnitState {
         }
     }
 
-    /// Adds the settings of the unit files. A repair masks the unit, and systemd loads them again only for the start.
+    /// Returns the state of a masked unit, with the dependencies and timeouts from its unit files, which systemd does
+    /// not load while it is masked. A repair masks the unit, and these settings apply again once it is unmasked.
     fn unmasked(&self) -> Self {
         let root = Path::new("/");
         let all = assignments(root, self.name());
@@ -222,7 +223,9 @@ impl UnitState {
         required.map(PathBuf::from).filter(|file| is_missing(Path::new("/"), file)).collect()
     }
 
-    /// Returns a unit that systemd starts first and that may provide a missing file, unless the last start lacked one.
+    /// Returns an inactive service or mount that systemd starts before this unit, and that may create a missing
+    /// `EnvironmentFile=`. Returns `None` if the last start failed with `Result=resources`, as it does without the
+    /// file.
     pub(crate) fn possible_provider(&self) -> Option<String> {
         if self.value("Result") == "resources" {
             return None;
@@ -360,7 +363,7 @@ impl UnitHistory {
                 START_FAILED_ID => history.has_start_failed = field(entry, "JOB_RESULT") != "dependency",
                 UNIT_FAILED_ID => {
                     history.failures.push(at);
-                    // A later start has failed in another way.
+                    // This phase ended without a timeout, so an earlier timeout no longer explains the failure.
                     if current.take().is_some() {
                         history.timeout = None;
                     }
