@@ -72,6 +72,7 @@ struct EvacuationSurvey<'a> {
     copied: HashMap<String, usize>,
 }
 
+/// Lists the source, gives each partition that needs a copy a target with enough space, and returns the plan.
 pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> Result<EvacuationDraft, EngineError> {
     watch_failing_dir(&spec.source);
     let source = DirFacts::read(storage, &spec.source)?;
@@ -410,7 +411,8 @@ impl OtherDir {
     /// Returns the changes to this log dir when it gets `arriving` from `source`; `None` if it has no part in the plan.
     fn plan(self, source: &DirFacts, arriving: &[&TopicPartition]) -> Option<LogDirPlan> {
         let mut mends = self.renames;
-        // A copy can stay short or missing, so no target keeps a broker epoch that vouches for it.
+        // After a clean shutdown of the source, a new target gets an empty marker, and an existing target's is emptied.
+        // A broker epoch in the marker would claim that no record was lost, but a copy can stay short or missing.
         let own = self.facts.listing.entry(CLEAN_SHUTDOWN_MARKER).map(|marker| marker.len);
         let needs_marker = self.new_identity.is_some() || own > Some(0);
         if needs_marker && source.stop == StopState::Clean && !arriving.is_empty() {

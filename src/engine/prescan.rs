@@ -138,7 +138,8 @@ impl Prescanner {
     pub(crate) fn pass(&mut self, mut dirs: Vec<PassDir>, configs: &TopicConfigs) -> Option<PassOutcome> {
         let mut outcome = PassOutcome::default();
         let mut saved_at = Instant::now();
-        // A start script may have formatted the mount point while its volume was missing.
+        // The saved scans below these dirs are kept. A log dir without partitions is among them, because a start script
+        // may have formatted the mount point while its volume was missing.
         let mut unread: Vec<_> =
             dirs.iter().filter(|dir| dir.partitions.is_empty()).map(|dir| dir.path.clone()).collect();
         for index in 0..dirs.len() {
@@ -252,7 +253,8 @@ impl Prescanner {
                 });
             }
         }
-        // A record that a power cut loses costs only a scan. But the state dir may share its volume with a log dir.
+        // Sync the state dir's volume too. A lost record would cost only a scan, but the volume may also hold a log
+        // dir.
         if has_changed && let Ok(device) = self.volumes.open(&self.state_dir) {
             self.sync(device, dirs);
         }

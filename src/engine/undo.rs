@@ -152,6 +152,7 @@ impl UndoPlanner<'_> {
         let now = listing.entry(CLEAN_SHUTDOWN_MARKER);
         let mut removes_marker = false;
         if !is_same(planned, now) {
+            // The apply may have removed, emptied or written the marker. Only one that it wrote is removed again.
             removes_marker = match now {
                 None if dir.removes_marker => false,
                 Some(now) if now.len == 0 && dir.empties_marker() => false,
@@ -168,6 +169,8 @@ impl UndoPlanner<'_> {
                 if kept.len > 0 && self.is_shortened_since(&dir.path)? {
                     kept = emptied(&kept);
                 }
+                // The broker epoch comes back only after the steps (`late`), when the replicas have their records
+                // again.
                 if dir.empties_marker() {
                     undo.marker = now.is_none().then(|| restore(emptied(&kept), None));
                     undo.late.push(restore(kept, Some(0)));

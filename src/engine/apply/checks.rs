@@ -79,10 +79,10 @@ pub(in crate::engine) fn check_and_lock(
     let plan = &stored.plan;
     let mut notes = Vec::new();
     let (mut all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
-    // The broker keeps its locks during a plan that touches none of its files.
+    // Nothing is locked if the plan touches none of Kafka's files, because the broker keeps running with its locks.
     all.retain(|_| !plan.is_outside_only());
-    // A job does not know whether the operator or the broker's configuration named the dirs. `ops::offline::gate`
-    // knows, and has checked them before the job started.
+    // The dirs count as named by the operator, because a job does not know whether the broker's configuration named
+    // them instead. `ops::offline::gate` knows, and has checked them before the job started.
     check_log_dirs(storage, plan, NamedBy::Operator)?;
     check_not_in_use(&all)?;
     let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: true };
@@ -444,6 +444,7 @@ fn sync_paths(
     Ok(paths)
 }
 
+/// The reason why a plan cannot be applied now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ApplyObstacle {
     /// The cause and its remedy, in lower case and without a final period.
@@ -489,8 +490,9 @@ pub(crate) fn check_obstacles(
             let device = RealStorage.stat(&path).ok()?.device;
             let steps: Vec<&Step> = log.steps.iter().collect();
             let permitted = check_log_permissions(&RealStorage, &dir.path, &log.dir_name, &steps);
-            // Only the job can tell a partition that changed from one that an interrupted run has partly applied.
-            // The trial of a recovery has no stamps to compare.
+            // A missing permission is reported here only if the partition is unchanged since planning. Otherwise an
+            // interrupted run may have applied some steps, which only the job can find out. A recovery that was planned
+            // only as a trial has no stamps, and counts as unchanged.
             let is_unchanged = || {
                 log.verdict == Verdict::Recover && log.stamps.is_empty()
                     || check_partition(&RealStorage, &path, &log.stamps).is_ok()

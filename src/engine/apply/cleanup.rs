@@ -188,14 +188,16 @@ impl PartitionApply<'_> {
 pub(super) struct SpaceMeter {
     path: PathBuf,
     releases_late: bool,
-    /// The free bytes before the job, before the deletions that are not confirmed yet, and at the last reading.
+    /// The free bytes before the job (`first`), before the deletions that `confirm` has not checked yet (`mark`), and
+    /// at the last reading (`last`).
     first: u64,
     mark: u64,
     last: u64,
     /// The bytes that all deletions should have freed, and the part of those since the mark.
     promised: u64,
     due: u64,
-    /// The pieces in a row during which the free space fell, and their bytes.
+    /// How many pieces in a row have shown no gain, as when another program is writing, and what they should have
+    /// freed.
     doubts: u32,
     doubted_bytes: u64,
 }
@@ -301,7 +303,8 @@ impl SpaceMeter {
     }
 }
 
-/// Includes the blocks that are reserved for root, because a deletion refills those first.
+/// Returns the free bytes of a volume. They include the blocks reserved for root, because a deletion refills those
+/// first.
 fn free_bytes(path: &Path) -> Option<u64> {
     let space = VolumeSpace::of(path).ok()?;
     (space.total > 0).then_some(space.free_root)

@@ -317,6 +317,7 @@ struct SegmentSwap<'a> {
 
 impl SegmentSwap<'_> {
     /// Replaces the segment by survivors of about `len` bytes. It keeps its owner and its modification time.
+    /// `is_disposable` means that emptying the segment would lose no key, transaction marker or producer state.
     fn replace(&self, len: u64, is_disposable: bool, source: &SurvivorSource<'_>) -> Result<(), ApplyFailure> {
         let log = self.path(FileKind::Log);
         let mtime_ns = self.storage.stat(&log)?.mtime_ns;
@@ -335,7 +336,8 @@ impl SegmentSwap<'_> {
             self.replace_through_state_dir(len, mtime_ns, source)?
         };
         if !has_index {
-            // Only while it is missing does Kafka rebuild the transaction index too, which may be missing as well.
+            // A segment that had no offset index gets none. Only its absence makes Kafka rebuild the transaction index,
+            // which may be missing as well.
             return Ok(self.remove(&self.path(FileKind::Index))?);
         }
         Ok(self.write_indexes(&survivors)?)
@@ -443,6 +445,7 @@ impl SegmentSwap<'_> {
         Ok(self.write_indexes(&survivors)?)
     }
 
+    /// Renames the offset index to the guard, or creates an empty guard. Kafka does not start while that file exists.
     fn set_guard(&self) -> Result<(), DiskError> {
         let index = self.path(FileKind::Index);
         let guard = self.guard();

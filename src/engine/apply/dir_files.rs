@@ -1,7 +1,8 @@
 //! Updates a log dir's checkpoints and clean shutdown marker before and after the partition steps.
 //!
 //! After a recovery, the recovery points and then the marker tell Kafka what it need not scan at startup. An undo
-//! reverts these files first.
+//! reverts these files first. A `LogDirPlan` lists the writes: `lowered` for a truncation, `arrival` and `departure`
+//! for the target and the source of a move, `mends` for repairs, and `hand_over` for the end of a recovery.
 
 use std::path::Path;
 

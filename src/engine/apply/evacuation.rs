@@ -56,7 +56,7 @@ const MIN_SKIP_BYTES: u64 = 64 << 10;
 const MAX_SKIP_BYTES: u64 = 64 << 20;
 /// The size of the read that a hang is blamed on.
 const HUNG_BYTES: u64 = 1 << 20;
-/// A longer run of bad sectors may mean that the disk is gone, so the first run does not give it up.
+/// After this many bad bytes in a row the disk may be gone, so the rest of the range is postponed to a resumed job.
 const MAX_BAD_RUN_BYTES: u64 = 1 << 20;
 
 /// Runs an evacuation, and returns the number of partitions whose copy lacks bytes of a segment.
@@ -117,7 +117,7 @@ struct EvacuationJob<'a> {
     audit: &'a Audit<'a>,
     plan: Evacuation<'a>,
     counter: &'a AtomicU64,
-    /// The partitions of the first pass that are not settled yet.
+    /// The partitions of the first pass that `settle` has not yet put in place or queued for the second pass.
     open: Vec<StagedPartition<'a>>,
     /// The partitions that wait for the second pass.
     damaged: Vec<StagedPartition<'a>>,
@@ -179,6 +179,7 @@ impl<'a> EvacuationJob<'a> {
         }
     }
 
+    /// Copies what can be read at once of a partition, except for the files that an earlier run has copied.
     fn first_pass(&mut self, log: &'a PartitionPlan) -> Result<(), ApplyFailure> {
         let storage = self.shared.storage;
         self.shared.emit_state(SOURCE, log, LogState::Applying);
@@ -233,7 +234,7 @@ impl<'a> EvacuationJob<'a> {
         Ok(())
     }
 
-    /// Makes the copied files durable, and then marks them as such.
+    /// Makes the copied files durable, and then gives each its source's modification time, so that a rerun skips it.
     fn seal(&mut self) -> Result<(), ApplyFailure> {
         if !self.unsealed.is_empty() {
             self.sync()?;
@@ -247,7 +248,7 @@ impl<'a> EvacuationJob<'a> {
         Ok(())
     }
 
-    /// Puts the open partitions that are complete in place, and queues those with gaps.
+    /// Syncs the partitions in `open`, gives the complete copies their names, and queues those with gaps for `retry`.
     fn settle(&mut self) -> Result<(), ApplyFailure> {
         self.seal()?;
         if !self.open.is_empty() {
@@ -263,6 +264,7 @@ impl<'a> EvacuationJob<'a> {
         Ok(())
     }
 
+    /// Reads a partition's skipped ranges again, and puts its copy in place unless a range is left for a resumed job.
     fn retry(&mut self, mut log: StagedPartition<'a>) -> Result<(), ApplyFailure> {
         let storage = self.shared.storage;
         for file in log.files.iter_mut().filter(|file| !file.map.is_empty()) {

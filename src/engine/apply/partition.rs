@@ -274,6 +274,7 @@ impl<'a> PartitionApply<'a> {
         Ok(owner)
     }
 
+    /// Runs the steps of the next stage. Before the first step, it checks that the partition is unchanged.
     pub(in crate::engine) fn execute(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
         if self.audit_record.is_empty() {
@@ -333,7 +334,7 @@ impl<'a> PartitionApply<'a> {
         let storage = shared.storage;
         let path = self.dir.join(&step.file);
         match &step.action {
-            // This run has reused the name of an earlier run's temporary file.
+            // The stale temporary file that the plan removes has been overwritten by this run, which still needs it.
             StepAction::Remove { .. } if self.temp_files.contains(&path) => {}
             StepAction::Remove { .. } => match storage.remove(&path) {
                 // An interrupted run may already have removed its own temporary file.

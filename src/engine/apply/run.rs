@@ -127,7 +127,8 @@ fn audited(
             journaled(state_dir, &ready, stored, spec, |journal| {
                 // A run that ended before its first step may have left backups that it had not synced.
                 let has_backups = ready.quarantine.as_ref().is_some_and(|dir| storage.stat(dir).is_ok());
-                // An undo builds on the files of another job.
+                // If another job has changed these files, as before a resume or an undo, the first sync covers whole
+                // volumes.
                 let follows_job = ready.is_resumed() || has_backups || stored.plan.undoes.is_some();
                 let changed = &ChangedFiles::new(storage, follows_job);
                 let storage = changed;
@@ -172,6 +173,7 @@ pub(super) struct ApplyJob<'a> {
     ready: &'a LockedPlan,
 }
 
+/// A partition that has steps, with its progress. The worker that runs its next stage locks it.
 pub(super) struct LogSlot<'a> {
     dir_index: usize,
     pub(super) plan: &'a PartitionPlan,
@@ -253,7 +255,8 @@ impl<'a> ApplyJob<'a> {
         done?;
         tracing::debug!(target: "engine", partitions = slots.len(), "Applied all steps");
         context.enter(Phase::Syncing);
-        // The broker must come back even if the state dir is full.
+        // Record the segments whose batches the recovery has skipped, for a later `verify`. A failure is only a note,
+        // because the broker must come back even if the state dir is full.
         if let Err(error) = SkippedStore::add(self.state_dir, self.plan()) {
             let cause = error.message();
             let verify = CommandLine::verify();
@@ -297,6 +300,7 @@ impl<'a> ApplyJob<'a> {
         Ok(())
     }
 
+    /// Changes the top-level files that must come first, and runs all steps. A cleanup runs them through `pieces`.
     fn execute(&self, slots: &[LogSlot<'a>], pieces: Option<&mut CleanupPieces<'_, 'a>>) -> Result<(), ApplyFailure> {
         let mut waiting: Vec<&LogSlot<'a>> = slots.iter().collect();
         let storage = self.shared.storage;

@@ -228,7 +228,8 @@ pub(crate) struct Save {
 }
 
 impl Save {
-    /// Describes a save of `held`. A copy is named after its partition, unless that has several dirs.
+    /// Describes a save of `held`, the segments that Kafka is deleting. A copy is named after its partition, unless
+    /// that has several dirs.
     pub(crate) fn new(quarantine: &Path, held: &HeldSegments, who: Who, at: Timestamp) -> Self {
         let id = format!("{:08x}", crc32fast::hash(format!("{} {}", at.0, std::process::id()).as_bytes()));
         let mut dirs = BTreeMap::<String, BTreeSet<&Path>>::new();
@@ -259,7 +260,7 @@ impl Save {
         }
     }
 
-    /// Returns the saves whose record can be read, and names a folder that is their own.
+    /// Returns the saves of a state dir. A record is left out if it is unreadable, or if its folder is not `saved-ID`.
     pub(crate) fn list(state_dir: &Path) -> Vec<Self> {
         let read = |entry: std::fs::DirEntry| {
             let bytes = read_whole(&RealStorage, &entry.path(), limits::ADMIN_PLAN.bytes()).ok()?;
@@ -273,7 +274,9 @@ impl Save {
         Some(self.dir.join(self.names.get(&segment.dir)?).join(segment.name()))
     }
 
-    /// Returns the time and the folder of the copy, if it has a removed segment that `dir` lacks and that `is_missed`.
+    /// Returns the time of this save and its copy of the partition dir `dir`, if the copy has a segment that the broker
+    /// still served, that `dir` lacks now, and whose base offset passes `is_missed`. A partition that was created again
+    /// since has no copy.
     pub(crate) fn copy_for(&self, dir: &Path, is_missed: impl Fn(Offset) -> bool) -> Option<(Timestamp, PathBuf)> {
         let copy = self.dir.join(self.names.get(dir)?);
         let is_recreated =

@@ -135,8 +135,8 @@ impl HeldSpace {
         }
     }
 
-    /// Lowers what each segment frees. If the goal is to free space, it also keeps the cleanup from deleting a mostly
-    /// held segment that is still within retention, because that would lose records for no gain.
+    /// Lowers what each segment frees. If the goal is an amount of space (`has_list`), it also keeps the cleanup from
+    /// deleting a mostly held segment that is still within retention, because that would lose records for no gain.
     pub(in crate::engine) fn discount_segments(&self, goal: &CleanupGoal, mut log: FreeableLog) -> FreeableLog {
         let Some(dir) = self.dirs.get(&log.log_dir.join(&log.dir_name)) else {
             return log;

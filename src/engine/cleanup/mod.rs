@@ -136,11 +136,13 @@ pub(crate) struct CleanupFiles {
     pub(crate) active: BTreeMap<TopicPartition, Offset>,
     /// The directories that a mount or a link puts on another device. Deleting them frees nothing on this volume.
     elsewhere: BTreeSet<PathBuf>,
+    /// The space that a deletion would not free, because a link, a snapshot or a process keeps it in use.
     pub(crate) held: HeldSpace,
 }
 
 impl CleanupFiles {
-    /// Lists the log dirs of `spec`.
+    /// Lists the log dirs of `spec`, and finds the stale files and the segments that are candidates for deletion. If
+    /// the goal is an amount of space (`has_list`), those that would free nothing on this volume are left out.
     pub(crate) fn read(storage: &dyn Storage, spec: &CleanupSpec) -> Result<Self, EngineError> {
         let mut dirs =
             spec.log_dirs.iter().map(|path| CleanupDir::read(storage, path)).collect::<Result<Vec<_>, _>>()?;
@@ -282,8 +284,9 @@ impl CleanupDir {
         Ok(Self { logs: map_while_waiting(&sub_dirs, read), facts })
     }
 
-    /// Returns the active segments among the `logs` of this log dir. It removes one that ends before a checkpoint says,
-    /// because damage may hide its later records.
+    /// Returns the base offsets of the active segments that `logs` offer for deletion in this log dir. A segment that
+    /// ends below the checkpointed high watermark or recovery point is taken out of `logs` instead, because damage may
+    /// hide its later records.
     fn check_active_segments(&self, logs: &mut [FreeableLog]) -> Vec<(TopicPartition, Offset)> {
         let listed: BTreeMap<&String, &CleanupLog> = self.logs.iter().map(|log| (&log.name, log)).collect();
         let checked = logs.iter_mut().filter(|log| log.log_dir == self.facts.path).filter_map(|log| {
@@ -325,6 +328,7 @@ impl CleanupDir {
         })
     }
 
+    /// Returns the stale files of each subdirectory. One that is deleted whole, such as a stray, is a single entry.
     fn leftovers(&self, storage: &dyn Storage, spec: &CleanupSpec) -> Vec<StaleFiles> {
         let path = &self.facts.path;
         let mut found = Vec::new();

@@ -103,6 +103,7 @@ impl CleanupLog {
         by_kind
     }
 
+    /// Returns this directory's plan, which deletes the stale files and the oldest segments that are `chosen` in it.
     pub(super) fn plan(
         &self,
         storage: &dyn Storage,
@@ -357,8 +358,9 @@ struct Roll {
     end: Offset,
     /// Whether the offset index is a file that no other name leads to.
     owns_index: bool,
-    /// Whether the directory is stored in its inode. XFS then renames without space only after an entry has made room.
-    /// In a larger directory that removal would do harm, because XFS moves the rest into the inode as soon as it fits.
+    /// Whether the directory is small enough to be stored in its inode. On a full XFS volume the rename then needs a
+    /// free entry, so the old time index is deleted first. In a larger directory that would do harm, because XFS moves
+    /// the remaining entries into the inode as soon as they fit.
     is_dir_inline: bool,
 }
 

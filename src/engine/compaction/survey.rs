@@ -53,7 +53,7 @@ pub(crate) struct ReadGoal {
 impl ReadGoal {
     pub(crate) const EVERYTHING: Self = Self { bytes: u64::MAX, max_in_vain: u64::MAX };
 
-    /// Returns how many of the bytes that were `read` the `removable` ones do not pay for.
+    /// Returns the bytes that were read in vain: those beyond `READ_PER_REMOVED_BYTE` for each `removable` byte.
     pub(crate) fn in_vain(read: u64, removable: u64) -> u64 {
         read.saturating_sub(removable.saturating_mul(READ_PER_REMOVED_BYTE))
     }
@@ -73,7 +73,8 @@ pub(in crate::engine) struct SurveyedSegment {
     pub(super) newest: Option<NewestBatches>,
     /// The number of its overwritten or aborted records that stay for searches by time.
     pub(super) kept_for_time: u32,
-    /// Some places that only data records precede, each with the base offset of its batch.
+    /// Places, about 1 MiB apart, from which a later read can start if all records before them are removed. Only data
+    /// records precede them. Each comes with the base offset of its batch.
     marks: Vec<(SurveyPosition, Offset)>,
 }
 
@@ -142,7 +143,8 @@ impl CompactionSurvey {
             surveyor.decide_until_horizon()?;
         }
         surveyor.decide_skipped_keys()?;
-        // A consumer reaches the first open transaction only by a batch that ends there.
+        // The last batch before the horizon stays, even if it is empty, because a consumer reaches the first open
+        // transaction only by a batch that ends there.
         if let Some(last) = surveyor.decisions.last_batch {
             surveyor.history.keep_batch(last);
         }
@@ -430,6 +432,7 @@ impl KeyQueue {
         table.keys.end_pass(&mut table.removed)
     }
 
+    /// Passes the full chunk to a new thread, which looks up its keys while this one reads on.
     fn hand_over(&mut self) {
         std::mem::swap(&mut KeyTable::up_to_date(&self.table).waiting, &mut self.next);
         let table = Arc::clone(&self.table);

@@ -57,7 +57,8 @@ impl<'a, 'w> NewSegment<'a, 'w> {
 
     fn add_batch(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
         if let Some(header) = BatchHeader::decode(bytes) {
-            // A full index only makes a search longer, but its last time must be the segment's.
+            // Once an index is full, batches get no more entries, which only makes a search longer. Their timestamps
+            // still count, because the time index must end with the segment's largest one.
             if self.is_index_full {
                 self.indexes.on_timestamp(header.max_timestamp, header.last_offset());
             } else {
@@ -89,7 +90,8 @@ impl<'a, 'w> NewSegment<'a, 'w> {
 }
 
 impl CompactionSurvey {
-    /// Finds the records that a compaction removes.
+    /// Finds the records that a compaction removes. Each segment keeps one record with its largest timestamp, so that
+    /// Kafka's searches by time still find it.
     pub(in crate::engine) fn for_compaction(
         reader: &CompactionReader<'_>,
         bounds: ReadBounds,
@@ -193,7 +195,7 @@ impl CompactionSurvey {
             let numbers = self.numbers(header, next_record);
             next_record = numbers.end;
             let removed = self.removed.count(numbers.clone());
-            // A segment that ends before the next one begins looks like one that has lost its end.
+            // The last batch stays even without records. Otherwise the segment would look as if it had lost its end.
             let is_last = position + header.size() == segment.valid_len;
             if removed == 0 {
                 new.add_batch(batch.bytes())?;

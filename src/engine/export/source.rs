@@ -107,6 +107,7 @@ pub(crate) struct ExportSource {
     pub(super) recovery_point: Option<Offset>,
     /// The cleaner's checkpoint; `None` if nothing shows that the log is compacted.
     pub(super) dirty_from: Option<Offset>,
+    /// The base offsets of lost segments, of which only an index is left.
     pub(super) leftovers: Arc<[Offset]>,
     /// The inode and the length of each file that is named after an offset.
     pub(super) files: BTreeMap<PathBuf, (u64, u64)>,
@@ -133,6 +134,7 @@ impl ExportSource {
         }
     }
 
+    /// Lists the pieces in `dir` in the order in which they are read, and takes the partition's checkpoint entries.
     pub(crate) fn list(
         storage: &dyn Storage,
         dir: &Path,

@@ -62,7 +62,7 @@ pub(in crate::engine) fn salvage_with_gaps(
         return plan_salvage(driver, spec, damage, buffer);
     }
     let mut spec = spec.clone();
-    // The donor of several partitions is a log dir, which need not have them all.
+    // `--from` may name a whole log dir as the source of intact batches. Use its copy of this partition, if it has one.
     if let Some(log_dir) = spec.from.take_if(|dir| dir.join(META_PROPERTIES).exists()) {
         spec.from = Some(log_dir.join(&target.dir_name)).filter(|dir| dir.is_dir());
     }
@@ -73,7 +73,7 @@ pub(in crate::engine) fn salvage_with_gaps(
         Err(error) => return Ok(damage.give_up(target, error.file_error())),
     };
     let reader = SegmentReader { storage: &storage, scans: None, ..*driver.reader };
-    // Earlier scans saw zeros in the gaps, which can be in any segment.
+    // Start with an empty cache and suspect the whole log, because earlier scans read the gaps as zeros.
     let cache = ScanCache::default().of(target);
     damage.suspect(target.segments.first().map(|(base, _)| *base));
     let driver = LogDriver { reader: &reader, ahead: 0, cache: &cache, ..*driver };

@@ -91,7 +91,8 @@ pub(in crate::engine) fn needs_kafka_recovery(plan: &PartitionPlan) -> bool {
     !plan.verdict.reaches_end() && !DirName::parse(&plan.dir_name).is_cluster_metadata()
 }
 
-/// Reopens `OnLoss::Leave` decisions in a log dir that gets no marker. They are valid only with one.
+/// Withdraws each decision to leave damage in place (`OnLoss::Leave`), so that the operator is asked again. Such a
+/// decision is valid only with a clean shutdown marker, which this log dir does not get.
 fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
     for plan in partitions {
         let Verdict::Ask(ask) = &mut plan.verdict else {
@@ -115,7 +116,8 @@ fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
 /// active segment, and after the roll that segment is empty.
 fn roll_finished(partitions: &mut [PartitionPlan], stop: StopState) {
     for plan in partitions {
-        // Under a marker the last segment was not scanned, so Kafka must still see one that may be damaged.
+        // After a clean shutdown the active segment was not scanned. It is not rolled if a finding suggests damage, so
+        // that Kafka still scans it.
         let is_checked = stop == StopState::Unclean || plan.findings.iter().all(Finding::is_quiet);
         if is_checked && plan.verdict.reaches_end() && live_partition(plan).is_some() {
             plan.roll();

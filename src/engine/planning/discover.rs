@@ -33,6 +33,7 @@ pub(in crate::engine) struct Discovered {
 /// The copies of each duplicate partition dir, by its log dir index and name.
 type Locations = HashMap<(usize, String), Vec<(usize, String)>>;
 
+/// Sorts the partition directories of `dirs` into targets and settled partitions. It lists none of them.
 pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading]) -> Discovered {
     let places = locations(dirs);
     let mut targets = Vec::new();
@@ -65,6 +66,7 @@ fn locations(dirs: &[DirReading]) -> Locations {
     groups.flat_map(|(_, copies)| copies.clone().into_iter().map(move |copy| (copy, copies.clone()))).collect()
 }
 
+/// Collects a partition's settings and checkpoint entries. The fields that need its listing are filled in later.
 fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir) -> LogTarget {
     let topic_partition = sub_dir.parsed.partition().cloned().unwrap_or_else(|| TopicPartition::new("", -1));
     let on_loss = spec.decisions.of(&facts.path, &sub_dir.name, &topic_partition);

@@ -52,6 +52,7 @@ pub(in crate::engine) enum ReadFor {
 pub(in crate::engine) struct ScannedDamage {
     read: BTreeMap<Offset, ReadFor>,
     places: Vec<(Offset, DamagedPlace)>,
+    /// The number of gaps between offsets that the scans have seen.
     gaps: u64,
     /// The first segment in which this scan or an earlier one saw a sign of damage.
     suspect: Option<Offset>,
@@ -149,7 +150,9 @@ impl ScannedDamage {
         self.places.extend(places.into_iter().map(|place| (base, place)));
     }
 
-    /// Assesses the log if its scans found a reason, and adds what they could not see.
+    /// Runs an assessment if a scan saw an odd batch header or, when all segments are read, any sign of damage. It adds
+    /// the damaged places and findings that the scans missed. While a broker runs, it drops the results that the
+    /// broker's own writes can explain.
     pub(in crate::engine) fn assess(
         &mut self,
         driver: &LogDriver<'_>,
@@ -409,6 +412,7 @@ impl DamageReport<'_> {
 fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset, DamagedPlace)> {
     let mut added = Vec::new();
     for &(base, mut place) in &scanned.places {
+        // A place that was inferred from contiguous offsets proves nothing in a log with several gaps.
         if std::mem::take(&mut place.assumes_no_gaps) && scanned.gaps > 1 {
             continue;
         }

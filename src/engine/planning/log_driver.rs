@@ -1,4 +1,6 @@
-//! Drives one partition's recovery state machine, and performs the reads that it requests.
+//! Plans one partition's recovery. `Recovery` is a state machine that reproduces Kafka's startup without any I/O, and
+//! the `LogDriver` performs the reads that it requests. A *scan* checks the batches of a segment, and a *replay*
+//! collects only what they change in the producer state.
 //!
 //! The scan of a segment comes from the cache, from other workers that read ahead, or from the disk.
 
@@ -67,7 +69,8 @@ impl LogDriver<'_> {
         Ok(plan)
     }
 
-    /// Scans the active segment of a cleanly stopped log if its end differs from the recovery point as one flipped bit would.
+    /// Scans the active segment of a cleanly stopped log if its end offset and its recovery point differ by a power of
+    /// two, which suggests a flipped bit.
     ///
     /// After a clean stop, Kafka takes the log end offset from the last batch's header and checks nothing.
     fn check_log_end(
@@ -181,7 +184,8 @@ impl LogDriver<'_> {
         let Some(events) = scan.filter(is_intact).and_then(|scan| scan.producers) else {
             return Ok(None);
         };
-        // Kafka looks for the end through the index, and fails if that is wrong.
+        // Kafka finds the end of a replay through the offset index, and fails if that is wrong. So only that part is
+        // replayed, to find out whether it fails.
         let search = |from| self.reader.replay(source, &ReplayRequest { from, ..request.clone() }, buffer);
         let fatal = request.to.map(search).transpose()?.and_then(|replay| replay.fatal);
         Ok(Some(ReplayedEvents { events, fatal }))
@@ -442,7 +446,7 @@ impl<'a> ScansAhead<'a> {
             return Ok(scan);
         }
         let scan = self.read(first, source, buffer)?;
-        // A later plan may need every batch.
+        // A scan that skipped batches is not cached, because a later plan may need every batch.
         let is_whole = !matches!(scan.shortcut, Some(Shortcut::Skipped(_)));
         if is_whole && (driver.reading == Reading::AsBoot || self.depth == ScanDepth::Rebuild) {
             driver.cache.add_scan(key, &scan);

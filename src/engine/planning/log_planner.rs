@@ -70,7 +70,7 @@ impl LogPlanner<'_> {
         let mut reads = 0;
         let mut earlier = Vec::new();
         loop {
-            // Reading the partitions before this one can have taken hours.
+            // List the partition again while the broker runs, because reading the earlier ones can have taken hours.
             if may_change && (reads_batches || reads > 0) {
                 list_again(target);
             }
@@ -97,7 +97,8 @@ impl LogPlanner<'_> {
                 target.refuse_shortcuts(FullReadReason::Damage);
                 continue;
             }
-            // A wrong producer in a stored scan can contradict the batches of any later segment.
+            // If Kafka could not load the partition and the plan used a stored scan, plan again without it. A wrong
+            // producer in a stored scan can contradict the batches of any later segment.
             if matches!(plan.verdict, Verdict::Refused { .. })
                 && self.reader.scans.is_some_and(|scans| scans.distrust(&target.path()))
             {
@@ -481,7 +482,8 @@ fn leave_to_the_broker(target: &LogTarget, plan: &mut PartitionPlan) {
             matches!(finding.code, FindingCode::TornTail | FindingCode::ZeroTail | FindingCode::PreallocatedTail);
         // The high watermark keeps advancing while the partition is read.
         let moving = finding.code == FindingCode::EndBelowHighWatermark || (of_active && tail);
-        // A high watermark does not rule this out, because it can be of a topic that was just deleted.
+        // `partition.metadata` may be missing because the broker is creating the partition. A checkpointed high
+        // watermark does not rule this out, because it can belong to a topic that was just deleted.
         let is_being_created = finding.code == FindingCode::PartitionMetadata
             && finding.severity == Severity::Warning
             && target.is_unwritten();
@@ -502,7 +504,7 @@ fn remove_temp_files(target: &LogTarget, plan: &mut PartitionPlan) {
         let text = "An interrupted krescue run left this file half-written.";
         plan.findings.push(Finding::new(FindingCode::Leftover, Severity::Routine, text).file(leftover.name.clone()));
     }
-    // They are harmless, and deleting them would cost a clean log dir its marker.
+    // In a clean log dir, the temporary files alone are no reason for a step, which would cost the dir its marker.
     let may_change = match plan.verdict {
         Verdict::Nothing => !target.inputs.is_clean() && target.inputs.truncation.is_none(),
         _ => plan.verdict.is_applied(),

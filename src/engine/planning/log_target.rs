@@ -70,10 +70,11 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) dirty_from: Option<Offset>,
     /// Whether its topic uses tiered storage, or may.
     pub(in crate::engine) is_tiered: bool,
-    /// Whether cutting acknowledged records needs a decision, even if none of them is valid.
+    /// Whether a truncation below the high watermark needs the operator's decision, even if it deletes no valid record.
     pub(in crate::engine) protects_acknowledged: bool,
     /// Whether the operator has named a repair or a donor for it.
     pub(in crate::engine) has_named_repair: bool,
+    /// How much of this replica its running leader is proved to have.
     pub(in crate::engine) proof: Option<CopyProof>,
     /// The log end offset below the high watermark that an operator has accepted.
     pub(in crate::engine) accepted_end: Option<Offset>,
@@ -83,6 +84,7 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) is_denied: bool,
     /// The bytes of segments that startup would scan, estimated from names and sizes.
     pub(in crate::engine) scan_estimate: u64,
+    /// Whether planning it takes a long read or only small ones, which decides its work queue.
     pub(in crate::engine) reads: ReadSize,
     pub(in crate::engine) shortcuts: Shortcuts,
     /// The base offsets of the flushed segments that a verification reads; `None` for all.
@@ -142,7 +144,7 @@ impl LogTarget {
         producer_snapshot::decode(&bytes.ok()?).ok()
     }
 
-    /// Returns what is known about all its segments.
+    /// Returns the part of a `SegmentContext` that all its segments share, such as the leader epochs and checkpoints.
     pub(in crate::engine) fn log_context(&self, storage: &dyn Storage) -> SegmentContext {
         let files = self.entries.iter().map(|file| (&*file.stamp.name, file.stamp.len));
         SegmentContext {

@@ -141,6 +141,7 @@ pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
 
 /// Starts to plan, and reads only what `sources` do not have yet.
 pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Result<PlanHandle, EngineError> {
+    // Without a store, or while a broker runs, no stored scan is used. `bypassed` only deletes those in doubt.
     if spec.is_live() || sources.stored.is_none() {
         let state_dir = if spec.records_damage { spec.damage_state_dir.as_deref() } else { None };
         sources.stored = state_dir.map(ScanStore::bypassed).map(Arc::new);
@@ -169,6 +170,7 @@ pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Resul
                     ScanJob { spec: &spec, context: &shared, storage: &*sources.storage, sources }.run()
                 };
                 let made = plan(&sources)?;
+                // If a disk failed a call and the plan had skipped bytes on it, plan again without any earlier result.
                 if !sources.stored.as_ref().is_some_and(|stored| stored.check_disk(&made.plan)) {
                     return Ok(made);
                 }

@@ -110,7 +110,8 @@ fn has_contents(plan: &PartitionPlan) -> bool {
     })
 }
 
-/// Checks that a plan depends on no decision and not on `hand_over`, which sets the length of a new segment.
+/// Checks that a plan stays the same whatever repair the operator chooses, and whether or not the log dir is marked
+/// clean afterward. With that marker, a new preallocated segment is created empty.
 fn is_independent(plan: &PartitionPlan) -> bool {
     let allocates = |action: &StepAction| matches!(action, StepAction::Allocate { .. });
     matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)

@@ -72,7 +72,7 @@ pub(in crate::engine) struct PartitionCache {
     files: u64,
     pub(in crate::engine) scans: Memo<ScanKey, SegmentScan>,
     pub(in crate::engine) replays: Memo<ReplayRequest, ReplayedEvents>,
-    /// The key says whether the segment is damaged.
+    /// The headers of a segment's valid batches. The key says whether the segment is damaged.
     pub(in crate::engine) batches: Memo<bool, ValidBatches>,
     pub(in crate::engine) assessments: Memo<SalvageInputs, DamageAssessment>,
     pub(in crate::engine) salvages: Memo<SalvageInputs, SalvageResult>,
@@ -106,7 +106,7 @@ pub(in crate::engine) enum ScanKey {
 /// The results of one kind of reading, by the offset at which it starts and its other inputs.
 pub(in crate::engine) struct Memo<K, V> {
     entries: Mutex<BTreeMap<Offset, Vec<(K, V)>>>,
-    /// The bytes of the whole cache.
+    /// The bytes that the whole cache holds. `own` is this memo's share, which is subtracted when it is dropped.
     held: Arc<AtomicU64>,
     own: AtomicU64,
 }

@@ -51,7 +51,9 @@ pub(crate) fn obsolete_strays(
         let last_write = segments.map(|file| file.stat.mtime_ns).fold(began, i64::max);
         let is_obsolete = if let Some(topic) = records.image.topic_name(id) {
             let current = records.image.partition(&TopicPartition::new(topic, partition))?.leader_epoch.0;
-            // A startup that trims a segment changes its time, but adds no epoch.
+            // The stray is obsolete if a reassignment without this broker came after its last write. Its last leader
+            // epoch shows that if it has one, because a startup that trims a segment changes its time but adds no
+            // epoch.
             let epochs = read_epoch_checkpoint(storage, &dir, limits::SMALL_FILE).unwrap_or_default();
             let epoch = epochs.last().map(|entry| entry.epoch.0);
             let written = if epoch.is_some() { began } else { last_write };

@@ -50,7 +50,7 @@ pub(crate) trait CrashWitness: Debug + Send + Sync {
 /// Whether each large unflushed segment of a partition may be skipped, by its base offset.
 pub(in crate::engine) type Shortcuts = Vec<(Offset, Result<SkippableSegment, FullReadReason>)>;
 
-/// The evidence of one scan.
+/// Decides which segments a scan may skip. It examines each log dir and each mount only once.
 pub(in crate::engine) struct CrashProof {
     witness: Arc<dyn CrashWitness>,
     runs: Mutex<HashMap<PathBuf, Result<BrokerRun, FullReadReason>>>,
@@ -68,6 +68,7 @@ struct BrokerRun {
     ended_by: SystemTime,
 }
 
+/// The evidence that the current mount of a volume has written the broker's bytes without an error.
 #[derive(Debug)]
 struct MountProof {
     history: MountHistory,
@@ -78,7 +79,8 @@ struct MountProof {
 }
 
 impl MountProof {
-    /// Syncs the volume once, and checks its counters. All claims must be known by then.
+    /// Syncs the volume once, and checks that the mount has had no error and has written at least `claimed_bytes`. All
+    /// segments must have been judged by then.
     fn prove_writes(&self) -> Result<(), FullReadReason> {
         *self.verdict.get_or_init(|| {
             if self.sync.sync().is_err() || self.history.may_have_failed() {
@@ -250,6 +252,7 @@ pub(in crate::engine) struct SkippableSegment {
     is_newer_than_checkpoint: bool,
     has_first_snapshot: bool,
     newest_snapshot: Offset,
+    /// Why the batches after the newest producer snapshot must be read; `None` if they may be skipped too.
     doubt_after_snapshot: Option<FullReadReason>,
     high_watermark: Offset,
     /// The way to ask the leader, if that is proved to have the batches below the high watermark.
@@ -313,7 +316,8 @@ impl SkippableSegment {
         if !is_complete || !scan.is_regular_up_to(scan.valid_up_to.0) {
             return Err(FullReadReason::Damage);
         }
-        // The checkpoint shows that all batches were there before, so the last change was no append.
+        // The file changed after the checkpoint, but has no batch beyond it. So something other than an append changed
+        // it.
         if self.is_newer_than_checkpoint && scan.next_offset <= self.high_watermark && scan.tail.is_none() {
             return Err(FullReadReason::FilesChanged);
         }

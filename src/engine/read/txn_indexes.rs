@@ -27,7 +27,7 @@ use crate::plan::salvage::Aborts;
 use crate::plan::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::terms::{CommandLine, Offset, Order, limits};
 
-/// How many segments of a broker have their ends read without a sign of damage.
+/// The most segments of which a check reads only the end, as a sample.
 const MAX_SAMPLES: usize = 32;
 /// About this many bytes are read of each.
 const SAMPLE_BYTES: u64 = 256 << 10;
@@ -226,7 +226,7 @@ fn conclude(suspects: &[Suspect<'_>], outcomes: Vec<IndexComparison>) -> TxnInde
     check
 }
 
-/// Decides how much is read of each of the sorted `suspects`.
+/// Decides how much is read of each of the sorted `suspects`. One with a malformed index is always read whole.
 ///
 /// Half of the budget goes to whole segments, whose results are remembered. The ends of the others come next, and the
 /// rest goes to whole segments again.
@@ -449,7 +449,8 @@ impl Suspect<'_> {
         }
     }
 
-    /// Returns what its note proves. Kafka deletes an index only together with its segment.
+    /// Returns the result of an earlier comparison of the same index. A missing index that listed an abort earlier is
+    /// wrong, because Kafka deletes an index only together with its segment.
     fn remembered(&self, storage: &dyn Storage) -> Option<IndexComparison> {
         let outcome = match self.note {
             AbortNote { compared: Some((index, outcome)), .. } if index == self.txn_index => outcome,
@@ -494,6 +495,7 @@ impl Suspect<'_> {
         }
     }
 
+    /// Reads `extent` of the segment and compares its ABORT markers with the index. Without a read, the note decides.
     fn compare(&self, storage: &dyn Storage, rate_limit: &ReadRateLimiter) -> IndexComparison {
         let Some(start) = self.start(storage) else {
             return self.remembered(storage).unwrap_or(IndexComparison::Incomplete);

@@ -23,7 +23,7 @@ use crate::plan::retention::{
 };
 use crate::terms::{Offset, Order, Position, Timestamp, TopicPartition};
 
-/// The most bytes of a segment that are walked without a request. The default index interval is 4 KiB.
+/// The most bytes that a routine read walks to find the end of a segment. The default index interval is 4 KiB.
 pub(super) const MAX_WALK_BYTES: u64 = 16 << 20;
 
 /// The timestamp of a segment that was not read. Such a segment never expires, and ranks as the newest.
@@ -108,8 +108,8 @@ impl FilesOfSegment {
     }
 }
 
-/// Reads the facts that retention depends on, and the modification time of each segment. `listed` is the partition directory's listing.
-/// A closed segment that has its size of the `earlier` read is not opened again.
+/// Reads the facts that retention depends on, and the modification time of each segment. `listed` is the partition
+/// directory's listing. A closed segment is not opened again if it has the same size as in the `earlier` read.
 pub(in crate::engine) fn log_facts(
     files: &PartitionFiles<'_>,
     log_dir: &Path,
@@ -295,6 +295,7 @@ impl<'a> LogFactsReader<'a> {
         (segments, end)
     }
 
+    /// Returns a segment's size and largest timestamp, from its time index and from the batch headers in `tail`.
     pub(super) fn segment(
         &mut self,
         group: &FilesOfSegment,
@@ -447,6 +448,7 @@ impl<'a> LogFactsReader<'a> {
         let mut bytes_after: u128 = segments.iter().map(|segment| u128::from(segment.bytes)).sum();
         // Startup trims the segments that it recovers, and the size limit applies to what is left.
         let needs_sizes = frontier.is_over_size(bytes_after);
+        // Whether retention deletes all segments so far, and so gets to the current one.
         let mut is_reached = true;
         let mut needs_end = frontier.end == EndNeed::Now;
         let mut end = None;
@@ -516,7 +518,8 @@ pub(crate) enum EndNeed {
     Now,
 }
 
-/// The limits of one log, which decide how far it is read. Gaps and transactions are not looked for.
+/// The retention limits of one log. It is read up to the first segment that they keep, without looking for gaps or
+/// transactions.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Frontier<'a> {
     /// A segment has expired if its largest timestamp is before this one.

@@ -20,8 +20,7 @@ use crate::terms::{Offset, Timestamp, limits};
 /// begin in the deleted segments.
 pub(crate) struct SplitReading {
     pub(crate) oldest: Option<SplitTransaction>,
-    /// Whether all later batches were read. If not, the transaction is split all the same, but it may have ended in a
-    /// batch that was not read.
+    /// Whether all later batches were read. If not, `oldest` may have ended in a batch that was not read.
     pub(crate) is_complete: bool,
 }
 
@@ -76,6 +75,7 @@ impl LogFactsReader<'_> {
         // On a running broker, a healthy transaction can stay open for most of a segment.
         let is_limited = self.files.is_live && !context.is_selected && idle.is_none();
         let mut budget = if is_limited { MAX_WALK_BYTES } else { u64::MAX };
+        // The earlier read found the same idle transaction still open, so only the batches since then can end it.
         if let Some((idle, earlier)) = idle.zip(earlier)
             && self.files.is_live
             && earlier.open_transaction == Some(idle)

@@ -109,8 +109,8 @@ impl LogDirSampler {
     }
 }
 
-/// Reads the open partition, and the grown ones that have waited longest. It also lists the one that has waited longest of
-/// all, because neither `stat` shows a change inside a closed segment.
+/// Reads the partition that is on screen (`open`), and the grown ones that have waited longest. It also lists the one
+/// that has waited longest of all, because no `stat` of a dir or an active segment shows a change in a closed one.
 fn take_turns(partitions: &mut [TrackedPartition], pass: &SamplePass<'_>, open: Option<&str>) {
     let mut waiting: Vec<_> = partitions.iter_mut().filter(|tracked| tracked.read_in < pass.number).collect();
     waiting.order_by_key(|tracked| tracked.read_in);

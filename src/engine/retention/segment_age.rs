@@ -23,7 +23,7 @@ const SMALL_SEGMENT: u64 = 64 << 10;
 /// The size of a time index that was never trimmed, with the default `segment.index.bytes`.
 const PREALLOCATED_LEN: u64 = 10_485_756;
 
-/// What a reading does about a segment that is younger than Kafka thinks.
+/// What `check_ages` does about a segment whose records are newer than Kafka thinks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AgeCheck {
     /// It reports the segments that the next retention pass deletes.
@@ -70,7 +70,9 @@ impl WrongAge {
 }
 
 impl LogFactsReader<'_> {
-    /// Compares the timestamps of `segments`, which are Kafka's, with the batches of the suspect ones.
+    /// Reads the batches of each segment whose timestamp looks wrong, and adds a finding or corrects `segments`, as
+    /// `frontier.ages` says. `frontier` has the retention limits. Segments that startup recovers, or that retention
+    /// deletes at any age, are left out.
     pub(super) fn check_ages(
         &mut self,
         frontier: Frontier<'_>,

@@ -48,7 +48,7 @@ const MAX_RANGES: usize = 10_000;
 #[derive(Debug)]
 pub(super) enum Replacement {
     Bytes(Vec<StepContent>),
-    /// The filling of the gap with this number, which depends on the rest of the log.
+    /// The batches that fill the gap at this index of `transactions.gaps`. They are built after the whole log is read.
     Gap(usize),
 }
 
@@ -81,6 +81,7 @@ pub(super) struct Inspection<'a> {
     snapshots: Vec<Offset>,
     /// The last valid or repaired batch.
     before: Option<BatchHeader>,
+    /// The offset after the last batch or dropped range so far.
     pub(super) end: Offset,
     /// Whether no batch so far shows compaction, so that missing offsets are a loss.
     is_dense: bool,
@@ -270,10 +271,11 @@ impl<'a> Inspection<'a> {
         self.check_cancelled()
     }
 
-    /// Repairs the offsets that are missing after a segment: its file is truncated at the end of a batch, or the next one
-    /// is deleted. `is_lost` says that other files prove a loss, even in a compacted log.
+    /// Repairs the offsets that are missing after a segment, because its file was truncated between two batches or the
+    /// next segment was deleted. `is_lost` says that other files prove a loss, even in a compacted log.
     ///
-    /// At the end of the log, a replica fetches such offsets again. They are lost only if there is no other copy.
+    /// At the end of the log, a replica fetches such offsets again. So they count as damage only if there is no other
+    /// copy. Otherwise they are at most copied from a donor, in `krescue salvage` or with `--from`.
     fn on_end(&mut self, segment: &mut CurrentSegment<'_>, is_lost: bool, name: &str) -> Result<(), SalvageFailure> {
         let context = segment.context;
         let checkpointed = context.checkpoints.into_iter().flatten().max();
@@ -305,6 +307,7 @@ impl<'a> Inspection<'a> {
         Ok(())
     }
 
+    /// Adds a valid batch. If it lies on a bad sector, which was read as zeros, it counts as a corrected range.
     fn on_valid(&mut self, segment: &mut CurrentSegment<'_>, position: u64, header: &BatchHeader) {
         let size = header.size();
         if !segment.file.is_readable(position..position + size) {

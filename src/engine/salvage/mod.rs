@@ -75,12 +75,14 @@ pub(super) fn plan_salvage(
     let driver = LogDriver { target: &target, ..*driver };
     let start = spec.is_standalone.then(|| missing_start_finding(driver.reader.storage, &target));
     let is_trial = driver.reader.context.is_trial;
+    // `krescue salvage` reads the whole log. Any other salvage first scans as Kafka would, to find where the damage is.
     let is_explicit = spec.is_standalone && !is_trial;
     let scanned = (!is_explicit).then(|| driver.plan(damage, buffer)).transpose()?;
     let suspect = scanned.as_ref().map(|plan| damage.first_suspect(plan).unwrap_or(LAST_SEGMENT));
     let mut left = Vec::new();
     let mut salvaged = salvage(&driver, spec, suspect, &mut left, buffer);
-    // The operator or a verification knows of damage that the scan does not see.
+    // If the pass near the suspect offset found nothing, read the whole log. The operator or a verification may know of
+    // damage that the scan does not see.
     if matches!(salvaged, Ok(None)) && !is_explicit && (spec.is_standalone || !is_trial) {
         salvaged = salvage(&driver, spec, None, &mut left, buffer);
     }
@@ -159,7 +161,8 @@ pub(super) fn keep_acknowledged(
     match salvage(driver, spec, Some(suspect), &mut Vec::new(), buffer) {
         Ok(Some(salvaged)) if loses_nothing(&salvaged) => Ok(salvaged),
         Err(SalvageFailure::Read(ReadFailure::Cancelled)) => Err(EngineError::Cancelled),
-        // The repair options show what a salvage would lose, or why it is refused.
+        // Keep the plan that asks the operator. Its repair options show what a salvage would lose, or why it is
+        // refused.
         _ => Ok(plan),
     }
 }
@@ -272,7 +275,7 @@ fn repaired_target(target: &LogTarget, repaired: &Repaired) -> LogTarget {
     let mut lens: BTreeMap<&str, u64> =
         files.map(|(name, parts)| (name, parts.iter().map(RewritePart::size).sum())).collect();
     let mut target = target.clone();
-    // Choosing the salvage was the decision, and its loss account lists a tail that stays lost.
+    // The recovery of the repaired files does not ask again about a lost tail. The salvage reports that loss itself.
     target.protects_acknowledged = false;
     for (base, len) in &mut target.segments {
         *len = lens.get(segment_file_name(*base, FileKind::Log).as_str()).copied().unwrap_or(*len);

@@ -94,7 +94,8 @@ impl<'a> SalvagePlanner<'a> {
         let cache = &self.driver.cache.salvages;
         let inputs = SalvageInputs::of(self.target, self.spec);
         let start = suspect.unwrap_or(Offset::ZERO);
-        // A donor can have changed, and an explicit salvage reads the disk.
+        // A cached result is not used with a donor (another copy of the log), which can have changed, nor by `krescue
+        // salvage`, which must read the disk. A plan that only tries out a repair may always use it.
         let may_reuse = self.driver.reader.context.is_trial || !(self.spec.has_donors() || self.spec.is_standalone);
         let known = if may_reuse { cache.get(start, &inputs) } else { None };
         let result = known.unwrap_or_else(|| {
@@ -110,6 +111,8 @@ impl<'a> SalvagePlanner<'a> {
         result.repaired
     }
 
+    /// Reads the log and builds the repaired segments, indexes and leader epochs. It reads again from an earlier
+    /// segment if the outcome of a transaction depends on that.
     fn read(
         &self,
         suspect: Option<Offset>,
@@ -232,6 +235,7 @@ impl<'a> SalvagePlanner<'a> {
         }
     }
 
+    /// Returns what the dropped offsets can mean for clients, such as split transactions or lost producer sequences.
     fn effects<'e>(&'e self, found: &Inspection<'_>, others: Option<&'e [i32]>) -> ClientEffects<'e> {
         let transactions = &found.transactions;
         let gaps = || transactions.gaps.iter();

@@ -70,7 +70,7 @@ struct SavedChange {
     combination: Option<Combination>,
 }
 
-/// What is saved with each part, so that all are restored together.
+/// The whole of a combined plan. It is saved with each part, so that all parts are restored together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Combination {
     /// The hash of the combined plan.
@@ -79,7 +79,7 @@ pub(crate) struct Combination {
     pub(crate) quotas: Vec<QuotaChange>,
 }
 
-/// The reset of a commit. It settles every cut before it.
+/// When a group's committed offset was last reset. Earlier truncations of the partition no longer affect that group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CommitReset {
     pub(crate) group: String,

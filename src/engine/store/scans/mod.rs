@@ -86,7 +86,8 @@ pub(crate) struct ScanStore {
     distrusted: Mutex<HashSet<PathBuf>>,
     /// The bytes that may still be written; `None` before the first write.
     budget: Mutex<Option<u64>>,
-    /// The time up to which checkpoints account for the scan. All threads share it, so their shares add up to wall time.
+    /// When any record was last extended. Each checkpoint stores the time since then as its share of the scan's
+    /// duration, so the shares of all threads add up to wall time.
     accounted: Mutex<Option<Instant>>,
     bytes: AtomicU64,
     nanos: AtomicU64,
@@ -353,6 +354,7 @@ pub(in crate::engine) struct ScanWriter<'a> {
 }
 
 impl ScanWriter<'_> {
+    /// Returns a scanner at the end of this user's record of the segment; `None` if there is no valid record.
     fn load(&mut self, request: &ScanRequest) -> Option<SegmentScanner> {
         let file = self.folder.dir.edit(&record_name(self.version)).ok()?;
         // Another process is scanning the segment, and will store the rest.
@@ -438,7 +440,7 @@ struct LedgerEntry {
     outcome: Result<Arc<ReadTally>, UnusedReason>,
 }
 
-/// The segments of one or more plans, by device and inode.
+/// Says for each segment, by device and inode, whether its saved scan was used, or why not.
 #[derive(Debug, Default)]
 pub(crate) struct ScanLedger(Mutex<HashMap<(u64, u64), LedgerEntry>>);
 
@@ -464,7 +466,8 @@ impl ScanLedger {
         lock(&self.0).iter().any(|((device, _), entry)| entry.outcome.is_ok() && is_on_device(*device))
     }
 
-    /// Returns the figures so far, with what `plan` has skipped after a process crash.
+    /// Returns how many bytes the saved scans have spared and why others were read, with what `plan` has skipped after
+    /// a process crash.
     pub(crate) fn measured(&self, plan: &RecoveryPlan) -> SavedScanUse {
         let mut result = SavedScanUse::default();
         let mut skipped = 0;

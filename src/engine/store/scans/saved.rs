@@ -4,11 +4,12 @@
 //!
 //! Another user's record counts only for a segment of that user, who could as well write the partition's files.
 //!
-//! Root and the broker's user share their findings of damage. Root deletes the other's records. That user cannot delete
-//! root's, and leaves an empty note for root instead. A false note costs only a scan.
+//! If a full read finds damage, the other user's records of that segment must not be used either. Root deletes those of
+//! the broker's user. That user cannot delete root's, and leaves an empty *doubt note* for root instead. A false note
+//! costs only a scan.
 //!
-//! Another note says in which boot and mount `prescan` last saw a log dir. A sync leaves the files consistent, so a
-//! power cut soon after it loses the later writes without a trace in them.
+//! A *boot note* says in which boot and mount `prescan` last saw a log dir, and so reveals a lost page cache. The files
+//! may not: a sync leaves them consistent, so a power cut soon after it loses later writes without a trace.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs::File;
@@ -107,7 +108,8 @@ impl SavedFolders {
         Self { saved, peers, has_untrusted }
     }
 
-    /// Checks that no full read has disproved a stored scan, nor the saved scan from which it took its first bytes.
+    /// Checks that a stored scan, which an earlier planning run wrote to `file`, may still be used: no doubt note is
+    /// newer, and the saved scan of `prescan` from which it took its first bytes still covers them.
     pub(super) fn uphold(&self, segment: &Path, version: FileVersion, file: &File, record: &ScanRecord<'_>) -> bool {
         let skipped = record.checkpoints.first().map_or(0, |checkpoint| checkpoint.skipped);
         let is_older = |doubt: i64| FileVersion::of_open(file).is_some_and(|record_file| doubt < record_file.mtime_ns);

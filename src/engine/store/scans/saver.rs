@@ -61,7 +61,7 @@ pub(crate) struct SavedScans {
     visited: HashSet<String>,
     /// The checksum of the identity of each log dir's mount in this pass.
     mounts: HashMap<PathBuf, Option<u32>>,
-    /// The space of each record that no segment has claimed yet.
+    /// The space of each record that was found at the start, and whose segment no pass has seen yet.
     unclaimed: HashMap<String, u64>,
     /// The bytes by which the records may still grow.
     space: u64,
@@ -360,7 +360,7 @@ impl FollowedSegment {
         space: u64,
         limits: &ReadLimits<'_>,
     ) -> Result<u64, DiskError> {
-        // A check that finds damage deletes the record.
+        // Start over if another process has changed the record. A check that finds damage deletes it.
         if self.written != self.record_version(folder) {
             self.unload();
         } else if self.finished == Some(version) && self.place == *place {
@@ -428,7 +428,8 @@ impl FollowedSegment {
         {
             self.data_len = self.position();
         }
-        // A write into preallocated space can keep the version that a read has just seen.
+        // An unread rest counts as finished only once two reads have seen the same version, because a write into
+        // preallocated space can keep the version that a read has just seen.
         let is_settled = self.seen.replace(version) == Some(version) && !limits.rate_limit.is_stopped();
         self.finished = (is_settled || self.position() == version.len).then_some(version);
         Ok(self.position() - from)
