@@ -66,9 +66,9 @@ pub(crate) struct AdminRun<'a> {
     answers: &'a ApplyArgs,
     json: bool,
     pub(crate) out: &'a mut dyn Write,
-    /// Whether the change is meant to stay. Otherwise the verdict reminds of it until it is restored.
+    /// Whether the change is meant to stay. Otherwise `krescue status` reminds of it until it is restored.
     pub(crate) is_lasting: bool,
-    /// The request that is tried again if its plan is stale, to offer it as the next step.
+    /// The request to plan again if its stored plan is stale. If the new plan would pass the gate, it is the next step.
     pub(crate) retried: Option<&'a AdminRequest>,
     /// The change, once it is applied.
     pub(crate) applied: Option<AppliedChange>,
@@ -199,6 +199,7 @@ impl<'a> AdminRun<'a> {
         Ok(error.exit)
     }
 
+    /// Applies a confirmed plan, and prints its result and the next step. The exit code is 3 if a part is left undone.
     fn apply(&mut self, plan: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
         let admin = self.admin();
         let words = self.words();
@@ -234,7 +235,8 @@ impl<'a> AdminRun<'a> {
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
         if let Some((keeps, command)) = later {
             output::next_command(out, if keeps { KEEP_LIMIT } else { RESTORE_LATER }, &command)?;
-            // A restore is no command to run now: it would undo the change before that has had its effect.
+            // The step is marked as one for later, because a restore now would undo the change before it has had its
+            // effect.
             return Ok(StepKind::SettleLater { keeps, command }.into());
         }
         let next = after_apply(self.context, &applied.reports);
@@ -253,7 +255,9 @@ impl<'a> AdminRun<'a> {
         marked.is_ok()
     }
 
-    /// Returns whether a change whose old values are saved should be kept, and the command that keeps or restores it.
+    /// Returns the command that ends a temporary change later, or `None` if no old values are saved. A limit by size is
+    /// a lasting fix, so its command keeps it, and the flag is `true`. Any other change gets the command that restores
+    /// it.
     fn later_command(&self, plan: &AdminPlan) -> Option<(bool, String)> {
         let parts = plan.parts();
         let command =

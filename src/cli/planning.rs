@@ -23,7 +23,7 @@ pub(super) fn only_candidate_with_notes(found: SearchResult) -> Result<BrokerCan
 }
 
 impl Host {
-    /// Returns the `run` line, which says what was inspected.
+    /// Returns the first line of a command's JSON output, which says what was inspected. `--verbose` prints it as text.
     pub(super) fn run_line(&self, context: &Context, command: &'static str, reading: Reading) -> RunLine {
         let broker = &self.candidate.broker;
         RunLine {

@@ -57,7 +57,8 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     output::configure(options);
     crate::terms::rights::set_root(nix::unistd::geteuid().is_root());
     let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(status_line::stdout()));
-    // The audit log is a listing, and the choices of an incomplete command go to standard error.
+    // Output is cut to one page, except for the audit log and an incomplete command, whose choices go to standard
+    // error.
     let is_whole = matches!(invocation.command, Some(Command::Audit(_) | Command::Incomplete(_)));
     let stdout = output::FoldingWriter::new(stdout, !(is_whole || output::verbose() || invocation.prints_data()));
     let mut out: Box<dyn Write> = if options.ascii && !invocation.prints_data() {
@@ -106,7 +107,7 @@ fn execute(invocation: &mut Invocation, words: &[OsString], out: &mut dyn Write)
     if invocation.console() == output::Console::Text {
         crate::disk::report_hangs_to(output::warn);
     }
-    // A job runs in another working directory.
+    // The job that applies a plan logs to the same file. It needs the absolute path, because it runs in another dir.
     if let Some(path) = log_file.and_then(|path| std::path::absolute(path).ok()) {
         crate::engine::set_job_log_file(path);
     }
@@ -161,7 +162,8 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
     if matches!(command, Some(Command::Explain(_) | Command::Json | Command::Options)) {
         return Ok(None);
     }
-    // A command that also works without a broker must not take a wrong name for none. A job has its log dirs already.
+    // A wrong `--node` fails here, or a command that also works without a broker would ignore it. A job is exempt,
+    // because it has its log dirs already.
     if global.node.is_some() && !matches!(command, Some(Command::Job(_))) {
         SearchResult::to_check(&Context::read(global, SettingFlags::default())?)?;
     }

@@ -78,7 +78,7 @@ impl ControllerSampler {
     }
 
     pub(crate) fn sample(&mut self, metadata: MetadataView<'_>) -> ControllerSample {
-        // The metadata is from before the requests, which may wait for a frozen voter.
+        // The time is taken first, so that it fits `metadata`. The requests can wait seconds for a frozen voter.
         let at = clock::now();
         let addresses = voter_addresses(&self.candidate.broker, metadata.voters);
         let leader_view = self.settled_view(&addresses);
@@ -124,8 +124,8 @@ impl ControllerSampler {
         }
     }
 
-    /// Returns the voters that refuse krescue's connection. A voter is left out if the controller itself may still
-    /// reach it, for example from another network namespace.
+    /// Returns the voters that refuse krescue's connection. A voter is left out if krescue is on another network than
+    /// the controller, which may still reach it. `recorded` has the voters in the metadata log.
     fn unreachable_voters(&self, recorded: &[Voter]) -> Vec<i32> {
         let mut ids = Vec::new();
         for (id, voter) in reach_voters(&self.candidate.broker, recorded) {

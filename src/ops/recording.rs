@@ -69,7 +69,8 @@ impl Recorder {
         &self.path
     }
 
-    /// Records a fact that was observed at `at`, unless it comes too soon after the last of its kind.
+    /// Records a fact that was observed at `at`. A sample of the cluster that comes too soon is dropped, and a startup
+    /// report (`Fact::Boot`) that comes too soon is merged into the next one.
     pub(crate) fn take(&mut self, at: Timestamp, fact: Fact) -> io::Result<()> {
         if let Fact::Cluster(facts) = &fact {
             if self.cluster_due.is_some_and(|due| at < due) {

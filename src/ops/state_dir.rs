@@ -68,7 +68,7 @@ pub(crate) fn with_spare_dir(context: &Context) -> Option<(Context, String)> {
     let spare = fault(context).and_then(|_| spare_dir(context))?;
     let mut context = context.clone();
     let text = kept_text(&spare);
-    // Printed commands repeat only the settings of flags.
+    // The dir is marked as given by `--state-dir`, so that the commands that krescue prints include that option.
     context.settings.state_dir = Some(Sourced::new(spare, SettingSource::Flag { name: "--state-dir" }));
     Some((context, text))
 }
@@ -95,7 +95,7 @@ fn spare_dir(context: &Context) -> Option<PathBuf> {
         own_variable("HOME").map(|home| Path::new(&home).join(".local/state/krescue")).filter(|dir| dir.is_absolute());
     let shared =
         ["/var/tmp", "/tmp", "/run", "/dev/shm"].map(|parent| Path::new(parent).join(format!("krescue-{}", geteuid())));
-    // Another user could take the name in a shared directory before the printed command runs.
+    // The dir is created now, because another user could take its name before the printed command runs.
     let claim = |dir: &Path| files::create_dir_all(dir, 0o700).is_ok() && PrivateDir::open(dir).is_ok();
     // After sudo, HOME may be that of another user.
     let in_home = in_home.filter(|dir| {
@@ -122,7 +122,8 @@ fn current_command_with(state_dir: &Path) -> String {
     CommandLine::text_of(words)
 }
 
-/// Returns the default state dir in a pod. Once a change is recorded in krescue's container, that place stays.
+/// Returns the default state dir in a pod: one on the pod's volumes, or else a temporary one in krescue's container.
+/// Once the temporary one has recorded a change, it stays the default, so that its backups are still found.
 pub(crate) fn default_in_pod(context: &Context) -> Option<Sourced<PathBuf>> {
     static CHOSEN: OnceLock<PathBuf> = OnceLock::new();
     let pod = Pod::of_session()?;

@@ -148,7 +148,8 @@ impl Invocation {
             )
     }
 
-    /// Returns whether standard output has a format of its own, with its own escapes.
+    /// Returns whether standard output is JSON, a shell script or roff, whose control characters must not be escaped
+    /// again.
     pub(in crate::cli) fn is_for_programs(&self) -> bool {
         self.json || matches!(self.command, Some(Command::Completions(_) | Command::Man))
     }
@@ -177,7 +178,8 @@ impl Invocation {
     pub(in crate::cli) fn heartbeat(&self) -> Option<HeartbeatMode> {
         match &self.command {
             _ if self.console() == Console::Dashboard => None,
-            // These wait for input or for time to pass, or have no reader.
+            // These commands show no heartbeat, because they wait for input or for time to pass, or nobody reads their
+            // output.
             Some(
                 Command::Demo(_) | Command::Job(_) | Command::Prescan(_) | Command::Replay(_) | Command::RescuePod(_),
             ) => None,

@@ -235,7 +235,7 @@ fn report_draft(
         return Ok(());
     }
     write_offer(run, host, &request, cleanup, made)?;
-    // No step can be planned for a time of --now.
+    // A plan for the time of `--now` cannot be applied. Any other gets the step that loses less, if there is one.
     if depends_on_given_time(run.context, made) {
         run.note(&output::lines(["", "This is a preview for the time of --now. Remove --now to apply a cleanup."]))?;
     } else if run.live_step.is_none() {
@@ -278,6 +278,7 @@ fn write_offer(
         Some((need.dirs.first()?.as_path(), finding))
     });
     let too_full: Vec<_> = too_full.collect();
+    // A cleanup for an amount lists all remedies. `offer.costless` has the ways that delete no data of Kafka.
     let is_listed = request.goal.has_list();
     if run.json && is_listed {
         offer.costless.extend(cleanup.selection.remedies.iter().filter_map(file_finding));
@@ -424,7 +425,7 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
         choices.push(("Up to a tenth of the volume, without loss", goal, Some(dir)));
     }
     for (label, goal, on) in choices {
-        // Its plan lists the other remedies too, so it helps even if it frees nothing.
+        // The command for an amount is shown even if it frees nothing, because it also lists the other remedies.
         let has_list = goal.has_list();
         let attempt = |copies| {
             let request = Request::Cleanup(CleanupRequest {
@@ -479,7 +480,7 @@ struct CleanupText<'a> {
     offer: &'a FreeOffer,
     list: CleanupList<'a>,
     findings: &'a [&'a Finding],
-    /// The lowest risk that the text may name.
+    /// The lowest risk that the text may name. It is B for stale files while a deleted topic can still be saved.
     least_risk: Class,
 }
 
@@ -591,6 +592,7 @@ fn write_list(out: &mut dyn Write, list: &CleanupList<'_>) -> io::Result<()> {
                 list::remedy_object(row),
                 list.remark(row).map_or(name.clone(), |remark| format!("{name} ({remark})")),
             ]);
+            // If the page is full, higher ranks are left out first. The plan's own losses stay the longest.
             table.fold(Foldable::Item(match (row.is_marked, class) {
                 (true, Class::C) => index / 4,
                 (true, _) => 2 * index,

@@ -131,7 +131,8 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
         slow_scan::begin();
     }
     let [first, second] = crate::demo::marker::capacities(folder.path());
-    // A volume that the demo has mounted is its own, and needs no simulation.
+    // These are the simulated sizes of the two volumes. A volume that the demo has really mounted gets 0, and keeps its
+    // own size.
     let capacities = match (scenario, &volume) {
         (Scenario::FullDisk, Some(FullVolume::Own(_))) => [0, second * 3 / 10],
         (Scenario::FullDisk, _) => [tree_usage(&folder.path().join("data1")).allocated, second * 3 / 10],
@@ -141,7 +142,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     };
     let mut context = demo_context(global, tree, folder.path(), capacities)?;
     context.mirror = mirror;
-    // A read-only session cannot start the simulated broker, which changes the log dirs.
+    // A read-only session gets a recording instead, because starting the simulated broker changes the log dirs.
     if scenario == Scenario::Boot && context.forbidden().is_some() {
         return replay(scenario, global, folder.path());
     }
@@ -336,7 +337,7 @@ fn create_folder(scenario: Scenario) -> Result<(TempDir, Option<fs::File>), OpEr
 }
 
 fn lock(folder: &Path) -> Option<fs::File> {
-    // The dot keeps a named pipe from being opened.
+    // With `/.`, only a directory can be opened. Opening a named pipe of that name would block.
     let open = fs::File::open(folder.join(".")).ok();
     open.filter(|file| file.try_lock().is_ok())
 }

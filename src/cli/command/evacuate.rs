@@ -71,6 +71,7 @@ pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut
     let request = Request::Evacuate(request);
     let mut copy = PlanRun::new(context, request.clone(), &args.answers, args.json, out);
     let exit = copy.run()?;
+    // `sequel` is set if the copies need a salvage. It has the options and the broker for that second plan.
     let Some((context, candidate)) = copy.sequel.take() else {
         return Ok(exit);
     };

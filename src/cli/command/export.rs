@@ -123,7 +123,8 @@ pub(in crate::cli) fn export(context: &Context, args: &ExportArgs) -> Result<Exi
     for (partition, error) in &selection.unlisted {
         report.skipped(partition, &Skipped::unreadable(error));
     }
-    // The other commands' writer hides a closed pipe, and would make `export | head` read everything.
+    // The records go directly to standard output. krescue's usual writer ignores a closed pipe, which would make
+    // `export | head` read everything.
     let out = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let total = DirProgress {
         bytes_total: selection.sources.iter().map(|source| source.bytes_to_read(&filter)).sum(),

@@ -114,7 +114,8 @@ fn running_text() -> String {
     )
 }
 
-/// The lines of the page that the findings leave free for the next step, the table of losses and the route.
+/// The output is cut to one page. The findings leave this many lines of it free for the next step, `TABLE_LINES` for
+/// the table of losses and `ROUTE_LINES` for the route.
 const CLOSING_LINES: usize = 8;
 const TABLE_LINES: usize = 9;
 const ROUTE_LINES: usize = 6;
@@ -216,6 +217,7 @@ impl Observer for Printer<'_, '_> {
 }
 
 impl CheckObserver for Printer<'_, '_> {
+    /// Waits for the scan. If that takes long, it first prints a step that need not wait, or the risk of starting now.
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
         if let Some(note) = self.early_step.take()
             && outlasts(&handle, EARLY_STEP_DELAY)
@@ -225,12 +227,14 @@ impl CheckObserver for Printer<'_, '_> {
         } else if let Some(risk) = self.start_risk
             && outlasts(&handle, EARLY_STEP_DELAY)
         {
-            // Like the progress, it is no part of the result, and a closed stderr must not end the scan.
+            // The risk goes to standard error like the progress, because it is no part of the result.
             crate::cli::output::note(risk.text());
         }
         self.follow(handle)
     }
 
+    /// Prints a report that is not final yet. After the rules alone, only JSON findings are printed, or the step that
+    /// they propose is kept for `scan`. A later stage prints the verdict.
     fn on_partial(&mut self, partial: &CheckedHost) -> Result<(), OpError> {
         let report = &partial.report;
         self.start_risk = report.start_risk;

@@ -201,7 +201,7 @@ fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) ->
             "Without its backup, a plan cannot be undone.",
             &format!("Type \"{size}\" to delete {total}: "),
         ]);
-        // Scripts that compute the phrase from `--json` get the sum of the file lengths.
+        // The sum of the file lengths is accepted too, because scripts compute the phrase from `bytes` in `--json`.
         let lengths = bytes(plans.iter().map(|kept| kept.bytes).sum());
         confirm::ask_for_any(&question, &[&size, &lengths])?;
     }
@@ -247,6 +247,7 @@ fn quarantine_save(context: &Context, args: &SaveArgs, out: &mut dyn Write) -> R
     let names = topic_list(topics.iter().map(String::as_str));
     paragraph(out, 0, format!("Saved {count} ({}) of {names}.", bytes(size)))?;
     let topic_of = |segment: &DeletedSegment| segment.dir_name().partition().map(|partition| partition.topic.clone());
+    // A `removed` segment was unlinked while the broker still serves it. Kafka itself has `deleted` the others.
     let (removed, deleted): (Vec<_>, Vec<_>) = saved.segments.iter().partition(|segment| segment.is_served());
     let removed: BTreeSet<_> = removed.into_iter().filter_map(topic_of).collect();
     if !removed.is_empty() {

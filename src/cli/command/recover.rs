@@ -84,6 +84,7 @@ pub(crate) struct RecoverArgs {
 }
 
 pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    // `--decide rest=best` is parsed as `OnLoss::Ask`. The other values name a partition and its repair.
     let (rest, given): (Vec<_>, Vec<_>) = args.decide.iter().cloned().partition(|(_, choice)| *choice == OnLoss::Ask);
     if args.like_kafka && !rest.is_empty() {
         return Err(OpError::usage("--decide rest=best cannot be combined with --like-kafka")
@@ -100,6 +101,7 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
     }
     let mut decisions = Vec::new();
     for (partition, choice) in given {
+        // A name may stand for a list of partitions that is saved in the state dir.
         match names::parse_name(&partition.topic) {
             Some(hash) => decisions.extend(names::load(context, hash)?.into_iter().map(|listed| (listed, choice))),
             None => decisions.push((partition, choice)),

@@ -86,6 +86,8 @@ pub(crate) struct RetentionArgs {
     pub after_start: bool,
 }
 
+/// Runs `retention`. A change ends with its plan, unless `--wait-freed` is given. Otherwise each topic's temporary
+/// changes and freed space are printed, and then the command that keeps or restores those changes (`to_settle`).
 pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let mut topics = vec![args.topic.clone()];
     for topic in &args.more_topics {
@@ -233,7 +235,8 @@ fn write_changes(changes: &[ActiveChange], out: &mut dyn Write) -> io::Result<()
     Ok(())
 }
 
-/// Runs `--after-start`. `request` has the new settings. It is `None` if the limits of the `topics` are dropped.
+/// Runs `--after-start`: stores the retention limits of `request` until the broker is up, and lists all stored limits.
+/// Without a `request`, it drops those of the `topics`.
 fn after_start(
     context: &Context,
     topics: &[String],

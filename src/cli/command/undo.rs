@@ -46,8 +46,9 @@ pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Wri
     if let Some(exit) = run.begin()? {
         return Ok(exit);
     }
-    // The plan comes first, because it names the broker.
+    // The undo is planned before the broker is inspected, because the applied plan names the broker.
     let made = match draft_undo(context, undone) {
+        // A later plan must be undone first. `refuse` prints the error with the next step.
         Err(error) if first_to_undo(context, undone).is_some() => {
             let host = inspect_broker_of(context, &find_plan(context, undone)?.plan)?;
             return run.refuse(&host, None, error.into());

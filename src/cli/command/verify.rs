@@ -83,6 +83,8 @@ pub(crate) struct VerifyArgs {
     pub names: Vec<String>,
 }
 
+/// Runs `verify`: reads the partitions, and passes the findings to the preflight check for a verdict on the broker.
+/// With `--fix`, it then plans to rebuild the invalid indexes.
 pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let answers = &args.answers;
     let request = |wrong| Request::RebuildIndexes(args.partition.clone(), wrong);
@@ -91,7 +93,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         return Ok(exit);
     }
     let host = Host::find(context, HostAccess::ALL_FILES)?;
-    // A running broker deletes segments while a long verification reads others.
+    // `live` turns off the cached listings, because a running broker deletes segments during a long verification.
     let host = if host.broker_state.is_down() { host } else { host.live() };
     let wants_plan = args.fix || answers.apply;
     if wants_plan {
@@ -118,7 +120,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     if args.json {
         write_json(run.out, &result)?;
     } else {
-        // HEALTHY is about the replicas, and must not be read as the result of the verification.
+        // The verdict HEALTHY is not printed. It is about the replicas, and could be read as the result of verifying.
         let notable = report.as_ref().filter(|report| report.health.is_none() || report.notable_health().is_some());
         if let Some((style, text)) = notable.map(headline) {
             write_verdict(run.out, style, &text)?;
@@ -231,7 +233,8 @@ fn next_step(
     }
     let mut progress = ScanProgress;
     let mut advisor = Advisor::new(context, host, None, &mut progress);
-    // The preflight check may advise a start, because Kafka does not read the damage below the recovery point.
+    // A salvage replaces the advice to start the broker. The preflight check gives that advice despite damage below the
+    // recovery point, which Kafka does not read at startup.
     if matches!(of_broker.kind, StepKind::Start(_))
         && let Some(salvage) = advisor.first_salvage(result.damaged())
         && (salvage.step.is_some() || wrong.is_empty())

@@ -70,7 +70,7 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     if context.bootstrap.is_some() {
         return cluster_volumes(context, args, out);
     }
-    // Which dirs are cordoned is a dynamic setting.
+    // The metadata log is read too, because `cordoned.log.dirs` can be a dynamic setting.
     let host = Host::find(context, HostAccess::METADATA)?;
     let (volumes, log_problem) = usage::inspect_volumes_and_log(&host, args.log.as_deref());
     if let Some(problem) = log_problem {
@@ -214,7 +214,7 @@ fn write_volumes(
         for finding in findings {
             if finding.severity > Severity::Routine || is_row_nearly_full || output::verbose() {
                 let mut finding = finding.clone();
-                // The last line has a command that can be pasted.
+                // The finding's own advice is dropped, because the next step at the end of the output has the command.
                 if row.full_finding().as_ref() == Some(&finding) && is_row_nearly_full {
                     finding.next.clear();
                 }

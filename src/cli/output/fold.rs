@@ -24,7 +24,7 @@ static MARK: OnceLock<String> = OnceLock::new();
 /// A part that may be left out, with its rank. A part inside another one adds its rank to that one's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Foldable {
-    /// An entry of a list. A line counts the entries that are left out.
+    /// An entry of a list. Hidden entries are counted in a line such as `... 7 more`, and a hidden `Detail` is not.
     Item(usize),
     Detail(usize),
 }
@@ -105,7 +105,7 @@ impl<W: Write> Write for FoldingWriter<W> {
     }
 }
 
-/// The place of a part in the order of showing: its summed rank, then its position.
+/// When a part gets its turn to be shown: its summed rank, then its position. A page shows all parts up to some turn.
 type Turn = (usize, usize);
 
 const ALWAYS: Turn = (0, 0);
@@ -114,7 +114,7 @@ const NEVER: usize = usize::MAX;
 struct MarkedLine<'a> {
     text: &'a str,
     turn: Turn,
-    /// For the first line of an item, the turn of the part around it.
+    /// Set on the first line of an `Item`. It is the turn of the part around the item, which identifies its list.
     list: Option<Turn>,
 }
 

@@ -170,12 +170,12 @@ pub(in crate::cli) fn stdout() -> Box<dyn Write> {
     Box::new(LineWriter::with_capacity(64 << 10, Shared(out)))
 }
 
-/// A stream that may share its terminal or file with the line.
+/// A writer that erases the progress line before each write, and postpones the next heartbeat.
 pub(super) struct Shared<W>(pub(super) W);
 
 impl<W: Write> Write for Shared<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        // The lock also keeps the line off a pager that has stopped reading.
+        // The lock is held during the write. While a pager blocks that write, no heartbeat can draw over the pager.
         let mut screen = screen();
         screen.erase();
         self.0.write_all(bytes)?;

@@ -87,7 +87,7 @@ pub(super) struct PlanRun<'a> {
     pub(super) unfixed_problems: usize,
     /// A step that loses less than the plan, and so is the next step in its place.
     pub(super) better_step: Option<NextStep>,
-    /// The step that frees a served volume, which a plan for a stopped broker cannot.
+    /// For a cleanup of a volume that a running broker uses: the step that frees it without stopping the broker.
     pub(super) live_step: Option<NextStep>,
     /// Set if an evacuation goes on with the salvage of its copies: the options for that, and the broker.
     pub(super) sequel: Option<(Context, BrokerCandidate)>,
@@ -373,7 +373,8 @@ impl<'a> PlanRun<'a> {
         self.out.flush()?;
         let context = self.context;
         let plan = shown.plan;
-        // The job outdates the listings, and needs their memory for its own copy of the plan.
+        // The cached directory listings are dropped. The job makes them stale, and needs memory for its copy of the
+        // plan.
         shown.host.disk().forget();
         release_free_memory();
         let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
@@ -416,6 +417,7 @@ impl<'a> PlanRun<'a> {
         })
     }
 
+    /// Adds the plan and the next step to `summary`, prints it with `--json`, and returns the final exit code.
     fn end(&mut self, shown: PrintablePlan<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
         summary.advice = SummaryAdvice::of(next, Some(shown.loss));
@@ -488,7 +490,8 @@ impl<'a> PlanRun<'a> {
             write_plan(self.out, plan)?;
             self.with_text(shown, |text| text.review())?;
         }
-        // The comparison of repair options reads more, so the figures follow it.
+        // If a recovery has open decisions, `open_decisions` prints the skipped bytes instead. It compares the repair
+        // options first, which reads more.
         if !matches!(self.request, Request::Recover(_)) || start_warning(plan, &host.holders()).is_none() {
             self.print_skipped(&host.plan_ledger.measured(plan))?;
         }
@@ -523,7 +526,8 @@ impl<'a> PlanRun<'a> {
         Ok(())
     }
 
-    /// Says how much the saved scan spared, and offers a full scan. JSON has the number in its summary.
+    /// Prints how many bytes were not read because an earlier scan was saved, and the command for a full scan. JSON has
+    /// the number in its summary.
     pub(super) fn print_skipped(&mut self, used: &SavedScanUse) -> Result<(), OpError> {
         if self.json {
             return Ok(());
@@ -595,7 +599,8 @@ impl<'a> PlanRun<'a> {
         if self.json { Box::new(JsonReport::new(self.out)) } else { Box::new(TextReport::new(self.out)) }
     }
 
-    /// Once the plan is applied or has nothing to do, sets the sequel or names the change to the configuration.
+    /// Ends an evacuation whose plan is applied or has nothing to do. It sets `sequel` if the copies need a salvage,
+    /// and else prints the change that the operator must make to the broker's configuration.
     ///
     /// Returns whether there is a sequel. That prints the summary, and the exit code is then that of the copy alone.
     fn end_evacuation(&mut self, shown: PrintablePlan<'_>, summary: &mut Summary) -> Result<bool, OpError> {

@@ -1,5 +1,6 @@
 //! Prints the text around a plan for a stopped broker: the headline before it, and the next command or the job's result
-//! after it. `PlanRun` decides which parts are printed.
+//! after it. `PlanRun` decides which parts are printed. A plan that is *outside only* changes no file of Kafka, so the
+//! broker can keep running. One that is `beside_broker` is applied while it runs.
 //!
 //! For `metadata quorum`, this includes the table of the nodes that it compares.
 

@@ -36,7 +36,7 @@ use crate::terms::{CommandLine, Order};
 /// A longer subject gets a line of its own.
 const MAX_SUBJECT_WIDTH: usize = 26;
 
-/// On a full page, the findings that lose records come before the route's totals.
+/// The rank of the route's totals. It is high, so that a full page drops them before the findings that lose records.
 const TOTALS_RANK: usize = 8;
 
 /// For how many partitions the repair options are listed without `--verbose`.
@@ -227,7 +227,7 @@ pub(in crate::cli) fn write_log_dirs(
     let scan_heading = if is_running {
         "SCAN AFTER CRASH"
     } else if reading == Reading::Structure {
-        // Kafka deletes the segments after a corrupt batch without reading them.
+        // No batch was read, so the figure assumes no damage. Kafka would stop reading at a corrupt batch.
         "SCAN IF UNDAMAGED"
     } else {
         "SCAN AT STARTUP"

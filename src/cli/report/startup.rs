@@ -25,7 +25,9 @@ const DETAILS_INTERVAL_MS: i64 = 15_000;
 /// The number of harmless events with the same code that one poll lists without `--verbose`.
 const MAX_SIMILAR: u64 = 3;
 
-/// Prints a startup. It remembers what it has printed, so that only the progress line repeats.
+/// Prints the updates of a watched startup. It remembers what it has printed, so that only the progress line repeats.
+/// The *sources* are where the figures come from, such as the server log. `has_first_pass` is set once the forecast of
+/// the first retention pass has arrived, and `next_steps` has the advice that was printed.
 pub(in crate::cli) struct StartupText {
     zone: TimeZone,
     history: Option<StartupHistory>,
@@ -162,6 +164,7 @@ impl StartupText {
         let history = self.history.as_ref();
         let now = history.map_or_default(|history| forecast_report(report, history, self.reads));
         let before = &self.forecast;
+        // A crash loop is printed once, and only if no verdict was printed.
         if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.has_step) {
             labelled(out, output::danger("Warning"), sentence(text))?;
         }

@@ -24,7 +24,7 @@ use crate::present::status::shown_totals;
 use crate::present::text::{bytes, capitalized, count, finding_sentence, plural, sentence};
 use crate::terms::Order;
 
-/// The lines of a review that a full page may leave out, unless they are about a loss of valid data.
+/// The labels of the lines in a plan's summary that a full page may leave out, unless they report a danger.
 const SIDE_LINES: [&str; 5] = ["Diverged", "Retention", "Refetch", "Repairs", "Next startup"];
 
 pub(crate) struct TextReport<'a> {
@@ -214,7 +214,7 @@ fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> i
     for (code, group) in group_by(findings.iter().filter(is_shown), |finding| finding.code) {
         for (index, finding) in group.into_iter().enumerate() {
             let rank = match code {
-                // These findings do not repeat each other.
+                // Later findings of one code are left out first, except these, which each say something different.
                 FindingCode::MetadataLost | FindingCode::FactsMissing | FindingCode::ManualStep => 0,
                 FindingCode::RangeRepaired | FindingCode::RangeDropped | FindingCode::SalvageEffect => index,
                 FindingCode::SegmentDropped | FindingCode::EndBelowHighWatermark => 8 + 10 * index,
@@ -226,7 +226,7 @@ fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> i
     Ok(())
 }
 
-/// Prints labelled lines as a table.
+/// Prints labelled lines as a table. A full page may leave out all but the first line of each label, and `SIDE_LINES`.
 pub(in crate::cli) fn write_lines<'a>(
     out: &mut dyn Write,
     lines: impl IntoIterator<Item = &'a PlanLine>,

@@ -243,7 +243,7 @@ fn environment(storage: &RescueStorage, version: Option<KafkaVersion>, config: O
     variables.into_iter().filter_map(variable).collect()
 }
 
-/// How to keep a pod from being recreated, and how to undo that.
+/// The commands that keep a pod from being recreated `before` the repair, and those that undo that `after` it.
 #[derive(Debug, Default)]
 struct HoldDown {
     before: Vec<String>,
@@ -279,6 +279,7 @@ fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown {
     let run = |words: &[&str]| kubectl(pod, words);
     let mut hold = HoldDown { is_known: true, ..HoldDown::default() };
     let pause = pod.operator_pause();
+    // These commands run a second time, once the Kubernetes operator has confirmed its pause.
     let mut repeated = Vec::new();
     let deployment = |replica_set: &str| {
         let hash = pod.label("pod-template-hash")?;

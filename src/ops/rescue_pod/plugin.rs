@@ -37,7 +37,7 @@ pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
         let words = ["pause", &pause.resource, pause.name, pause.annotation];
         Some(words.into_iter().chain(pause.condition).collect::<Vec<_>>().join(" "))
     });
-    // If Kafka was not running, the plugin has held the pod before this check.
+    // A held pod needs no check. The plugin holds a pod in which Kafka was not running before it asks.
     if pod.is_held() {
         return Ok(pause.into_iter().collect());
     }
@@ -45,7 +45,7 @@ pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
     let mounts = read_mounts();
     let broker = &host.candidate.broker;
     for dir in broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|dir| &dir.value)) {
-        // The mount table also shows a volume of the image, which hides the pod's.
+        // The dir's real mount must be one of the pod's, because a volume that the image declares can hide those.
         let point = mount_of(&mounts, dir).map(|mount| mount.mount_point.as_path());
         if pod.read(|spec| Some(pod.own_mounts(spec).iter().any(|mount| Some(mount_path(mount)) == point)))
             != Some(true)

@@ -27,9 +27,9 @@ use crate::terms::{Offset, Order};
 const MAX_SAMPLED: usize = 100;
 /// The keys are sampled in the largest partition of this many topics.
 pub(crate) const MAX_KEY_SAMPLES: usize = 3;
-/// A sample is taken again once the part after the cleaned one has grown by one part in this many.
+/// The keys are sampled again once the size of the uncompacted segments has changed by a quarter.
 const RESAMPLE_DIVISOR: u64 = 4;
-/// A topic may soon lack room if it is larger than one part in this many of the free space.
+/// A topic may soon lack room if it is larger than a quarter of the free space.
 const LARGE_DIVISOR: u64 = 4;
 /// The keys take one pass over a partition, and the sizes another. Millions of keys take more.
 const MIN_PASSES: u64 = 2;
@@ -43,7 +43,7 @@ struct SampledKeys {
     sample: Option<KeySample>,
 }
 
-/// The samples by partition dir. The projection, the list of remedies and each check of the dashboard share them.
+/// The key samples by partition dir. The whole process shares them, so that its checks do not read the same keys again.
 static KEY_SAMPLES: Mutex<BTreeMap<PathBuf, SampledKeys>> = Mutex::new(BTreeMap::new());
 
 /// Adds to each compacted partition its kept share, the free space that the log cleaner lacks for its next run, and the
@@ -204,7 +204,8 @@ impl KeyReader {
         let counter = AtomicU64::new(0);
         let is_wanted = || {
             let done = counter.load(Ordering::Relaxed);
-            // Windows overlap, so a little more than the size is no sign of another pass.
+            // The progress assumes `MIN_PASSES` until the bytes read show more. Reads overlap, so an extra tenth of the
+            // size does not count as another pass.
             let passes = done.saturating_sub(bytes / 10).div_ceil(bytes.max(1)).max(MIN_PASSES);
             show(text::percent(done, bytes.saturating_mul(passes)).unwrap_or(0).min(99));
             !self.limiter.is_stopped()

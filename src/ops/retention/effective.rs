@@ -94,7 +94,8 @@ impl EffectiveConfig {
         let local = SettingsTable::new(&self.levels(""), BTreeMap::new(), ReportedSettings::new()).of("");
         let mut reported = ReportedSettings::new();
         for (topic, answers) in answers {
-            // A dynamic config of the other broker hides the cluster-wide default, which only the metadata log then has.
+            // The topic is skipped if its retention cannot be derived. The other broker's own dynamic config hides the
+            // cluster-wide default, and this host has no metadata log to look it up in.
             let hides = |answer: &ReportedConfig| answer.source == ConfigSource::Broker;
             let deciding = ["retention.ms", "retention.bytes", "cleanup.policy"];
             if self.image.is_none() && deciding.iter().filter_map(|key| answers.get(*key)).any(hides) {
@@ -102,6 +103,7 @@ impl EffectiveConfig {
             }
             let in_effect = answers.iter().filter_map(|(key, answer)| {
                 let value = value_here(answer, local.iter().find(|setting| setting.name == *key))?;
+                // Without `server.properties`, a static or default value is a guess, so `--topic-config` wins.
                 let is_assumed = !self.has_server_properties && value.source >= ConfigSource::Static;
                 let in_file = self.named.get(topic).is_some_and(|named| named.contains_key(key));
                 (!(is_assumed && in_file)).then(|| (key.clone(), value))

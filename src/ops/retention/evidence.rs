@@ -152,7 +152,8 @@ impl MissingInputs {
     }
 }
 
-/// The sources that have settings of one topic.
+/// The sources that have settings of one topic: a running broker, the metadata log with its `damage`, and the topic's
+/// `entry` in *the file*, which here is that of `--topic-config`.
 struct TopicSources<'a> {
     topic: &'a str,
     config: &'a EffectiveConfig,
@@ -173,6 +174,7 @@ impl<'a> TopicSources<'a> {
         }
     }
 
+    /// Checks whether a running broker, this one or another, has reported the topic's settings.
     fn is_live(&self) -> bool {
         self.config.reported.contains_key(self.topic)
     }
@@ -214,7 +216,8 @@ impl<'a> TopicSources<'a> {
         match setting.source {
             _ if self.by_this_broker() => true,
             ConfigSource::WhatIf => true,
-            // An override that only the local metadata has, and the tool's output lacks, may have been removed since.
+            // The metadata log alone is not enough if the file has `kafka-configs.sh` output without this override,
+            // because the override may have been removed since.
             ConfigSource::Topic => {
                 self.is_live()
                     || self.in_file(setting.key)
@@ -232,6 +235,7 @@ impl<'a> TopicSources<'a> {
         !self.by_this_broker() && self.config.may_be_edited(setting.source)
     }
 
+    /// Returns which of the settings that decide the retention of `log` are known.
     fn evidence(&self, log: &RetainedLog, looks_compacted: bool) -> RetentionEvidence {
         let no_limits_apply = !log.limits.deletes();
         let is_unlimited = log.limits.retention_bytes < 0 && !self.may_be_edited(log.size_setting());

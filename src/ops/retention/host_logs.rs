@@ -60,11 +60,12 @@ pub(crate) struct HostLogs {
 pub(crate) enum Extent<'a> {
     /// Every segment gets its verdict and the reason.
     Everything,
-    /// The same, but the closed segments of these partitions were read already.
+    /// Like `Everything`, but the closed segments of these partitions were read already.
     Since(&'a [&'a LogFacts]),
     /// Only what the next retention pass deletes is needed. Segments that the plan has scanned are not read again.
     NextPass(Option<&'a RecoveryPlan>),
-    /// The log ends are needed too, and what other limits would delete from the named topics and partitions.
+    /// For a cleanup: the topics and partitions that it names (none means all), the retention limits that it proposes
+    /// for them, and when the log end offsets must be read.
     Cleanup(&'a [String], WhatIf, EndNeed),
 }
 
@@ -73,6 +74,7 @@ impl<'a> Extent<'a> {
         if let Self::Since(logs) = self { logs } else { &[] }
     }
 
+    /// Returns how the engine checks the segments' timestamps for this extent.
     fn ages(self) -> AgeCheck {
         match self {
             Self::Cleanup(..) => AgeCheck::Correct,
@@ -378,7 +380,8 @@ fn retention_spec(
     }
 }
 
-/// Sets the upload state and the log start offset of each tiered log. Returns the findings about the metadata topic.
+/// Sets the log start offset of each tiered log, and the offset up to which it is in remote storage. Returns a warning
+/// for each partition of `__remote_log_metadata` that cannot be read.
 fn add_uploads(
     context: &Context,
     host: &Host,

@@ -64,6 +64,7 @@ pub(super) fn stop(host: &Host, words: &[String], call: Call) -> Result<String, 
         });
         let is_of_unit = !matches!(host.launch.service, Some(BrokerService::Container(..)));
         match (result, host.launch.is_start_pending()) {
+            // The engine is about to start the container again, so the stop is repeated.
             (Ok(_), Some(true)) if !is_of_unit => {}
             (Ok(_), _) if watch.has_killed => return Ok(watch.summary()),
             // The kill has removed a container that was started with `--rm`.
@@ -80,7 +81,8 @@ struct EntryScriptWatch<'a> {
     engine: ContainerEngine,
     name: &'a str,
     call: Call,
-    /// The first process of the run in which Kafka was seen. Its script may have work to do after Kafka has ended.
+    /// The container's first process, once Kafka was seen in it. The container is not killed while that process exists,
+    /// because its script may have work to do after Kafka has ended.
     spared: Option<u32>,
     has_killed: bool,
 }

@@ -149,7 +149,7 @@ impl SimulatedBroker {
             if self.metadata.segments().is_empty() {
                 self.metadata.roll(clock::now())?;
             }
-            // A record is dated by the batch before it, which a real controller has written a moment ago.
+            // Readers date a record by the batch before it, so a no-op batch with the current time is written first.
             let no_op = NewRecord { value: Some(&NO_OP_RECORD), ..NewRecord::default() };
             self.metadata.append(std::iter::once(no_op), cluster.image.epoch, clock::now())?;
             let records =

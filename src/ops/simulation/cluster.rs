@@ -49,7 +49,8 @@ pub(super) struct Cluster {
     pub(super) copies_dir: PathBuf,
     /// The offsets that krescue has committed for consumer groups.
     pub(super) commits: BTreeMap<(String, TopicPartition), Offset>,
-    /// Retention waits for the first start or change, so that a demo opens with segments to delete.
+    /// When retention runs next. It is `None` until the first start or config change, so that a demo opens with
+    /// segments to delete.
     next_check: Option<Timestamp>,
 }
 

@@ -46,13 +46,15 @@ type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
 type Watcher = Box<dyn Fn(StartupReport) + Send>;
 
 static SIMULATION: Mutex<Option<Simulation>> = Mutex::new(None);
-/// This and the next two are outside `SIMULATION`, which stays locked for a whole recovery.
+/// Whether this process runs a simulation. It is outside `SIMULATION`, which stays locked for a whole recovery. So are
+/// `PROGRESS`, the newest report of a running startup, and `WATCHER`, which receives those reports.
 static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
 static PROGRESS: Mutex<Option<StartupReport>> = Mutex::new(None);
 static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
 
 const SHARED_FILE: &str = "cluster.json";
 
+/// In another process than the demo's: its context and the demo's folder. `LOADED` caches the cluster read from there.
 static ATTACHED: OnceLock<(Context, PathBuf)> = OnceLock::new();
 static LOADED: Mutex<Option<(SharedState, Cluster)>> = Mutex::new(None);
 
@@ -68,7 +70,7 @@ pub(crate) struct ScenarioScript {
     pub(crate) is_looping: bool,
     /// How long a startup takes if it has logs to recover.
     pub(crate) recovery_time: Duration,
-    /// The age that a start gives to the files that were written by the wall clock.
+    /// A start backdates each file whose time is ahead of the demo's clock, so that it is at least this many ms old.
     pub(crate) file_age_ms: i64,
 }
 

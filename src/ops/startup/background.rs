@@ -26,7 +26,7 @@ use crate::terms::Timestamp;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The number of retries before the broker is assumed to have no log file.
 const LOG_RETRIES: u32 = 4;
-/// The number of retries for a node whose startup cannot be watched without a log.
+/// The number of retries for a node without a client port, whose startup only a log can show.
 const MAX_LOG_RETRIES: u32 = 240;
 /// The time between two polls of a broker that is catching up.
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
@@ -64,7 +64,8 @@ impl BackgroundWatch<'_> {
         let Some(mut watch) = self.start(catch_up.as_mut()) else {
             return Ok(());
         };
-        // With a server log, the log dirs are listed only once the broker turns out to be starting.
+        // The sizes of the partitions give the progress its total. With a server log, they are listed only once the
+        // broker turns out to be starting. Without one, `start` has listed them.
         let mut is_listed = watch.no_log().is_some();
         let mut last: Option<StartupReport> = None;
         let first_pass = FirstPassWatch::start(self.context, &self.host.candidate);

@@ -62,7 +62,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the metadata log may be unreadable. Kafka can delete its files while they are read.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long the first verdict waits for the check.
+/// How long the first verdict waits for the `StartupChecker`, which checks the starting broker in the background.
 const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How to watch a broker whose server log is not a local file.
@@ -88,7 +88,7 @@ pub(crate) enum Update<'a> {
     LastStop(&'a LastStop),
     /// The verdict has changed. Without a `step`, the step is to wait.
     Verdict { text: &'a str, step: Option<&'a str> },
-    /// An offline recovery would read about this many bytes, if it could skip any.
+    /// About how many bytes `krescue recover` would read on the stopped broker, if it can skip any that Kafka reads.
     OfflineReads(Option<u64>),
     /// The broker has no process yet.
     WaitingForProcess,
@@ -315,7 +315,8 @@ impl StartupFollower<'_, '_> {
             if self.watch.startup().is_none() && !self.watch.has_process() {
                 return self.finish(StartupEnd::Killed, AfterStart::Nothing, None);
             }
-            // A pipe may begin with earlier startups and deliver the current one a moment later.
+            // A pipe may begin with earlier startups and deliver the current one a moment later. So a failure in its
+            // first seconds (`SETTLE`) does not end the watch yet.
             let may_be_old = first.get_or_insert_with(Instant::now).elapsed() < SETTLE
                 && report.progress.is_none()
                 && self.is_open_pipe();
@@ -478,7 +479,8 @@ impl StartupFollower<'_, '_> {
         if startup.is_some_and(is_startup) || self.is_log_of_process() {
             return false;
         }
-        // An open pipe, or a file without a problem, may be watched for the next startup.
+        // The watch ends if the log has ended, or if it is a file that shows a problem. An open pipe, or a file without
+        // a problem, stays watched for the next startup.
         (has_ended || is_file)
             && self.watch.symptoms().is_some_and(|log| has_ended || !diagnose_log(self.context, log).is_empty())
     }
@@ -492,7 +494,7 @@ impl StartupFollower<'_, '_> {
         if let Some(end) = self.watch.startup().and_then(|startup| startup.end.clone()) {
             self.with_late_exception(end)?;
         }
-        // No startup has succeeded, whatever the log shows.
+        // `Up` only describes the broker. No startup was seen to succeed, so the exit code is that of a failure.
         let (outcome, _) = self.finish(StartupEnd::Up, AfterStart::Serving, None)?;
         Ok((outcome, Exit::Failed))
     }
@@ -580,7 +582,7 @@ impl StartupFollower<'_, '_> {
         let is_unseen = !self.watch.has_process() && seen == AfterStart::Nothing;
         match (startup.fatal_error(), &startup.signal) {
             (Some(cause), _) => AfterStart::Died { cause },
-            // Whoever waits for the replicas must not conclude that they are in sync.
+            // With `--until-in-sync`, a stop counts as a failure, so that no script takes the replicas to be in sync.
             (None, Some(_)) if self.until_in_sync => AfterStart::Exited,
             (None, Some((_, signal))) => AfterStart::Stopped { signal: signal.clone() },
             _ if is_unseen && (self.saw_locks_released || !self.watch.may_grow()) => AfterStart::LogEnded,
@@ -666,7 +668,8 @@ fn process_of(pid: Option<u32>) -> Option<ProcessIdentity> {
     ProcessIdentity::of(Path::new(PROC), pid?)
 }
 
-/// Gives a watched startup the verdict of the check, whenever that changes.
+/// Reports the verdict on a running startup whenever it changes. `checker` examines the process `pid` in the
+/// background, `check` is its newest result, and `shown` is the verdict that was last reported.
 #[derive(Default)]
 struct VerdictWatch {
     pid: Option<u32>,

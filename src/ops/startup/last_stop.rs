@@ -195,7 +195,8 @@ fn cause_now(
     }
     let cause = match &run.end {
         _ if let Some(cause) = run.error() => Some(cause),
-        // An operator may stop a startup. Only a supervisor does so again and again.
+        // Several startups that ended with a signal count as a failure without a known cause. A single one does not,
+        // because an operator may have stopped it.
         ProcessEnd::Signal(_) if run.failed_startups > 1 => None,
         ProcessEnd::Silent if run.failed_startups > 0 => None,
         _ => return CauseNow::NoFailure,
@@ -230,7 +231,8 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
             let mut files = config.iter().chain(&paths).map(PathBuf::as_path);
             return CauseNow::Config(files.find(|file| is_changed(file)).map(Path::to_owned));
         }
-        // The port of JMX or of a metrics agent is in no listener.
+        // A port conflict is gone if a listener's port is free, and the error names that port or the configuration has
+        // changed. A free port alone proves nothing, because the error may be about the port of JMX.
         ErrorCauseKind::Port => facts.config.ports.iter().any(|port| {
             let number = port.listener.rsplit(':').next();
             let is_named = cause.split([':', ' ', '.']).any(|word| Some(word) == number);
@@ -248,13 +250,15 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
             let volumes = SpaceNeed::of(facts);
             let is_cleaned = |volume: &SpaceNeed| has_cleanup_since(host, volume, since);
             let is_full = volumes.iter().any(|volume| unmet_threshold(volume).is_some() && !is_cleaned(volume));
-            // Some errors of a full volume name neither the volume nor the lack of space. A cleanup since then shows both.
+            // The error must be about a log dir's volume. It is if it names a log dir, if it names no path while the
+            // server log's volume has room, or if a cleanup has run on such a volume since.
             let is_unnamed = paths.is_empty() && has_space_for_logs(host);
             let is_ours = kind == ErrorCauseKind::Volume && (named().next().is_some() || is_unnamed)
                 || volumes.iter().any(is_cleaned);
             is_ours && !is_full && !problems.iter().any(is_short)
         }
-        // The rules miss some causes, such as an ACL, so their silence counts only after a change.
+        // A permission error is gone only if the named path or a dir above it has changed, because the rules miss some
+        // causes, such as an ACL.
         ErrorCauseKind::Access => named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),
         ErrorCauseKind::Files => facts.dirs.iter().any(|dir| {
             let mut entries = dir.entries.iter().map(|entry| dir.path.join(&entry.name));
@@ -318,7 +322,8 @@ impl UnitFailures {
         ) {
             return None;
         }
-        // A unit's command is unclear if it comes from a missing environment file. A script is named by its path.
+        // `unclear_service` names a unit or script whose command krescue could not work out, for example because its
+        // environment file is missing. A name with a slash or a space is that of a script.
         let unclear = host.launch.unclear_service.as_ref().filter(|name| !name.contains(['/', ' ']));
         let state = UnitState::of(host.candidate.unit.as_ref().or(unclear)?)?;
         Some(Self { history: state.history(), state })
@@ -345,8 +350,8 @@ impl UnitFailures {
         problems
     }
 
-    /// Returns the problem of a timeout that is still as short. The timeout also becomes the last `stop`, unless that is a
-    /// failure too, or the server log was written later (`logged_at`).
+    /// Returns a problem if systemd has killed the broker after a timeout that has not been raised since. The timeout
+    /// also becomes the last `stop`, unless that is a failure too, or the server log was written later (`logged_at`).
     fn timeout(&self, facts: &StartupFacts, logged_at: Option<Timestamp>, stop: &mut LastStop) -> Option<Problem> {
         let timeout = self.history.as_ref()?.timeout.filter(|timeout| !has_closed_logs(facts, *timeout))?;
         let limit = self.state.timeout_ms(timeout.phase);
@@ -395,7 +400,7 @@ fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem
     stop.at = Some(run.exit.at.rfc3339());
     stop.source = Some(format!("{}'s state of the container {}", run.engine.name(), run.container));
     stop.problem = Some(Problem::warning(FindingCode::HostAdvice, &text).kind(ProblemKind::LastStop).next(&next));
-    // The restart of a broker that has served for long is no loop that the operator must end.
+    // A broker that ran for long and is being restarted is in no crash loop, so the operator gets no next step.
     stop.next = (run.was_short() || !run.is_start_pending).then_some(next);
     stop.brief = Some(text.clone());
     stop.text = text;

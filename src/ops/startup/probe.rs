@@ -129,7 +129,7 @@ pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
 #[derive(Debug)]
 pub(crate) struct ShutdownWatch {
     process: ProcessIdentity,
-    /// The threads of the last poll, and those among them that are old enough to have their final name.
+    /// The thread ids of the last poll, and of the poll before it. The latter are old enough to have their final name.
     threads: (HashSet<OsString>, HashSet<OsString>),
     log: Option<PathBuf>,
     /// The inode of the log and the position in it.
@@ -158,7 +158,8 @@ impl ShutdownWatch {
     /// Returns whether the shutdown has begun.
     pub(crate) fn poll(&mut self) -> bool {
         self.polls = self.polls.saturating_add(1);
-        // The process opens its log in its first seconds, and a search reads the links of all its files.
+        // The log is searched for in polls 1, 2, 4, 8 and so on. The process opens it in its first seconds, and a
+        // search reads the links of all its files.
         if self.polls.is_power_of_two() {
             self.log = log_of_process(self.process.pid).ok().flatten();
         }

@@ -15,7 +15,7 @@ use crate::plan::preflight::{ASSUMED_RATES, DirReads, LogDirFacts, StartupFacts,
 use crate::present::prescan::{CrashCost, RecoveryCost, SavedScanCost};
 use crate::terms::{KafkaVersion, Offset, Timestamp};
 
-/// Kafka loads a recovered partition without the syncs of its own recovery.
+/// The rates after a recovery by krescue. Each partition then loads faster, because Kafka need not sync it.
 const RECOVERED_RATES: StartupRates = StartupRates { per_log: 0.01, ..ASSUMED_RATES };
 
 /// Returns the cost for each log dir that can be read. For a stopped broker, it is that of the next startup.

@@ -315,7 +315,7 @@ fn quorum_vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
     let inspection = host.topics().inspected.as_ref().and_then(|log| log.result.as_ref().ok());
     let replayed = inspection.map(|log| &log.replayed);
     let empty = is_log_lost(facts).then(MetadataImage::default);
-    // Kafka loads less of a damaged log than krescue can read.
+    // The image that Kafka would load is preferred, because krescue can read more of a damaged log than Kafka does.
     let image = replayed.and_then(|replayed| replayed.image.as_ref()).or(facts.image.as_deref()).or(empty.as_ref())?;
     let is_understood = replayed.is_none_or(|replayed| !replayed.has_unknown_records());
     let topics = image.topics().map(|(_, topic)| (topic.topic_id, topic.partitions.numbered().len()));

@@ -19,7 +19,7 @@ pub(crate) use crate::engine::volumes::space_of;
 
 /// Kafka writes its high watermarks this often by default, in ms.
 const CHECKPOINT_MS: i64 = 5_000;
-/// Kafka has forgotten a deleted or temporary file that has not changed for this many ms.
+/// A deleted or temporary file that has not changed for this many ms is not returning: Kafka would have removed it.
 const FORGOTTEN_MS: i64 = 660_000;
 
 /// What is needed to read the size of a partition dir again.
@@ -184,7 +184,8 @@ impl ReplicaDir {
 /// Moves the time of the newest segment back to the broker's stop, which is about its last `checkpoint`. A recovery
 /// that has trimmed the segment since would otherwise look like a write and distort the rate.
 fn date_before_repairs(replica: &mut ReplicaLoad, checkpoint: Timestamp) {
-    // The stop is only known to within one checkpoint, so it gives no rate for files that were written faster.
+    // The stop was up to `CHECKPOINT_MS` after the checkpoint. That margin is added only if the replica was written for
+    // at least `MIN_WRITING_MS`, because it would distort the rate of a shorter history.
     let oldest = replica.begun.or(replica.segments.first().map(|segment| segment.written_at));
     let has_rate = oldest.is_some_and(|oldest| oldest.0.saturating_add_unsigned(MIN_WRITING_MS) <= checkpoint.0);
     let stop = Timestamp(checkpoint.0.saturating_add(if has_rate { CHECKPOINT_MS } else { 0 }));

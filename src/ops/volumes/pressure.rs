@@ -1,4 +1,4 @@
-//! Gathers the facts from which each volume is projected. A volume whose writes are tiny costs only the listings.
+//! Gathers the facts that forecast when each volume will be full. For a volume with few writes, it only lists files.
 //!
 //! - For replicas that lag or are not served, the leaders report how large their logs are and how fast they grow.
 //! - For busy compacted replicas, the facts include how far the log cleaner has come, and what it has kept.
@@ -43,11 +43,12 @@ use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
 pub(crate) use super::watch::Examine;
 
+/// A retention limit that krescue has set counts as new for this many ms.
 const NEW_LIMIT_MS: i64 = 86_400_000;
 
 const LEADER_TIMEOUT: Duration = Duration::from_secs(4);
-/// The seconds over which the leaders are asked for the growth. A catch-up has no history to compare with, so only a flood
-/// counts.
+/// The leaders are asked how much their logs grew in the last this many seconds. The windows for a replica that is
+/// catching up are short, so that only a flood shows. `OUTAGE_WINDOWS` are for a volume that is not served.
 const CATCH_UP_WINDOWS: [i64; 3] = [120, 60, 15];
 const OUTAGE_WINDOWS: [i64; 4] = [3_600, 300, 60, 15];
 /// A search by time reads from the leader's disk, so only this many replicas of a volume are asked about.
@@ -112,6 +113,7 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: b
         volume.load.cordoned = cordoned(host, host.topics().image.as_deref(), &volume.load.dirs);
     }
     add_moves(&mut volumes);
+    // A volume is short of space if it is nearly full, or if an emergency producer quota is in effect.
     let is_short = |load: &VolumeLoad| load.quota.is_some() || load.space.used_percent() >= NEARLY_FULL;
     let needs_samples = |load: &VolumeLoad| is_short(load) || has_history(load) || may_fill_by_other_files(load);
     let is_wanted = examine != Examine::IfTight || volumes.iter().any(|volume| needs_samples(&volume.load));
@@ -124,11 +126,13 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: b
                 add_replication(volume, image, broker);
             }
         }
-        // The alarm of a running broker needs a few batch headers, even in a check that scans no segment.
+        // The cleaner's progress costs a few batch headers. A served volume gets it even in a check that reads no
+        // batches, because the warning that it will be full depends on it.
         for volume in volumes.iter_mut().filter(|volume| volume.load.is_served || !host.skips_batches()) {
             add_cleaner_progress(volume, host.disk());
         }
-        // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
+        // While the broker is starting, nothing waits for a second sample or for a leader, because the operator may
+        // have to stop that startup at once.
         let may_wait = starting_process(host).is_err();
         if is_live(context)
             && (is_wanted || volumes.iter().any(|volume| volume.load.is_served && may_fill(&volume.load)))
@@ -211,6 +215,7 @@ fn quota(context: &Context, changes: &[ActiveChange]) -> Option<Quota> {
     Some(Quota { bytes_per_s: rate?, since: Timestamp(since), first_set: Timestamp(first_set) })
 }
 
+/// Checks whether sampling makes sense, which it does not with `--now` or in a demo.
 fn is_live(context: &Context) -> bool {
     !context.now_given && context.whose != DataOrigin::Demo
 }
@@ -320,7 +325,8 @@ fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, imag
         };
         runtime().ok()?.block_on(async { tokio::time::timeout(LEADER_TIMEOUT, requests).await.ok()? })
     };
-    // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
+    // The requests run on their own thread, because the caller may be a task of another Tokio runtime. A replica
+    // without an answer is assumed to fit.
     let _ = std::thread::scope(|scope| scope.spawn(ask).join());
     for (partition, replica) in volume.replicas().filter(|(_, replica)| is_catching_up(replica)) {
         if let Some(answer) = sizes.get(partition) {
@@ -361,7 +367,8 @@ fn add_outage(volume: &mut ListedVolume, host: &Host) {
     let (sizes, settings) = answer.unwrap_or_default();
     let stop = volume.load.measured_at();
     for (partition, replica) in volume.replicas() {
-        // A leader that has had no write since the stop, or in the shortest window, may only be waiting for this replica.
+        // The leader's rate is used only if its log has grown since the stop, or in the shortest window if that is
+        // longer. An idle leader proves nothing, because its producers may only be waiting for this replica.
         let has_grown = |sizes: &&Vec<(Timestamp, u64)>| {
             let after_stop = sizes.iter().position(|(at, _)| *at > stop).unwrap_or(usize::MAX);
             let since = after_stop.min(sizes.len().saturating_sub(2));
@@ -408,7 +415,8 @@ async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: 
             let earlier = times.iter().zip(since.unwrap_or_default());
             let earlier = earlier.map(|(at, offset)| (*at, size(offset.0)));
             let mut all: Vec<_> = earlier.chain([(now, bytes)]).collect();
-            // A window that is longer than the log says nothing about the time before it.
+            // Windows that begin before the leader's first record have size 0, which is no real sample. They are
+            // dropped, but two samples always stay.
             let outside = all.iter().take_while(|sample| sample.1 == 0).count();
             all.drain(..outside.min(all.len().saturating_sub(2)));
             sizes.insert(partition, LeaderAnswer { sizes: all, log: LeaderOnDisk { start, end, bytes } });
@@ -445,7 +453,8 @@ fn add_cleaner_progress(volume: &mut ListedVolume, disk: &dyn Storage) {
     }
 }
 
-/// Corrects the cleaner's history by a sample of the keys, if the largest compacted topics may fill the volume.
+/// Samples the keys of the largest compacted topics, and corrects with them how much the log cleaner is expected to
+/// keep. That is done only if the forecast depends on the cleaner.
 fn add_key_samples(volume: &mut ListedVolume, host: &Host) {
     let load = &mut volume.load;
     let min_bytes = load.space.total / NOTABLE_TOPIC_DIVISOR;

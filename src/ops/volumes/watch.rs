@@ -38,11 +38,12 @@ const PAUSE_PER_SEARCH: u32 = 100;
 const MAX_FOLDERS: usize = 8;
 const MAX_FOLDER_ENTRIES: usize = 10_000;
 
-/// What this process has seen of each volume, by its log dirs. The dashboard's threads open hosts of their own, and
-/// must still judge by one history.
+/// The samples that this process has taken of each volume, by its log dirs. They are global, so that all threads of the
+/// dashboard, each with its own `Host`, share one history.
 static SEEN: Mutex<BTreeMap<Vec<PathBuf>, Arc<Mutex<Watched>>>> = Mutex::new(BTreeMap::new());
 
-/// The growth within a segment is read for this many replicas of a volume, from this size of the segment on.
+/// The indexes are read for earlier samples in this many replicas of a volume, and only in segments of at least
+/// `MIN_SEGMENT_BYTES`.
 const MAX_REPLICAS: usize = 32;
 const MIN_SEGMENT_BYTES: u64 = 256 << 10;
 /// The records show when a segment was written if the newest is at most this many ms from the time of the file.
@@ -51,9 +52,9 @@ const MAX_LAG_MS: u64 = 30_000;
 /// When the volumes of a running broker are sampled, and for how long.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Examine {
-    /// If one may fill by the times of its segments or by other files, or an emergency quota is in effect. Without a
-    /// recent sample, that takes 0.4 seconds, or 3 if the first samples contradict the files. Only other files that flood
-    /// a volume are watched for longer, because they have no segments that show since when.
+    /// Only if a volume may fill, judging by its segments' times or by files that are not Kafka's, or if an emergency
+    /// quota is in effect. Without a recent sample, that takes 0.4 seconds, or 3 if the first samples contradict the
+    /// segments' times. A flood of other files is watched for longer, because only samples show how long it lasts.
     IfTight,
     /// Once, by a caller that comes back for more or must not wait.
     Once,
@@ -76,7 +77,8 @@ pub(super) fn has_history(load: &VolumeLoad) -> bool {
     lock(&SEEN).contains_key(&load.dirs)
 }
 
-/// Checks whether the newest writes would fill the volume within `URGENT_SECONDS`, but have not raised the alarm yet.
+/// Checks whether the newest writes would fill the volume within `URGENT_SECONDS`, but have not lasted long enough for
+/// the forecast to call it soon full.
 fn is_undecided(pressure: &Pressure) -> bool {
     !pressure.is_soon_full() && pressure.projection.lasts_under_new_writes().is_some_and(|left| left < URGENT_SECONDS)
 }
@@ -257,7 +259,7 @@ fn newest_time(replica: &ReplicaLoad, base_offset: i64) -> Option<Timestamp> {
     time_index::decode(&last).next().map(|entry| entry.timestamp).filter(|at| at.0 > 0)
 }
 
-/// Dates the busiest replicas.
+/// Corrects the segment times of the busiest replicas by the record timestamps in their time indexes.
 pub(super) fn date_by_records(load: &mut VolumeLoad) {
     let replicas: Vec<_> = load.datable().map(ends_of).collect();
     with_read_ahead(&replicas, |read| load.date_by_records(read));

@@ -123,7 +123,7 @@ fn write_flow_headline(report: &mut MirrorReport<'_>, flow: &Flow, status: &Flow
     Ok(())
 }
 
-/// Returns the labelled facts of an active flow. Its version and settings are included if they are assumed.
+/// Returns the labelled facts of an active flow. Without `--verbose`, its version and settings appear only if assumed.
 fn flow_fields(report: &MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Vec<(&'static str, String)> {
     let copied = format!(
         "{} with {}",
@@ -250,6 +250,7 @@ fn write_flow_lines(
     Ok(())
 }
 
+/// Runs `mirror lint`. `found.silent` has the checks that were skipped because data is missing.
 fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     let known = report.known;
     let mut found = lint_with_version(&known.facts, &known.flows, known.version.is_some());

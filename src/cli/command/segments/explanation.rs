@@ -29,7 +29,7 @@ use crate::terms::Order;
 /// The width of a bar in columns. With its label and its legend, it fits into 80.
 const BAR_CELLS: u16 = 12;
 
-/// The list of a host explains a compacted topic that has at least one part in this many of its bytes.
+/// The overview of all topics explains a compacted topic that has at least a tenth of the host's bytes.
 const LARGE_DIVISOR: u64 = 10;
 
 /// A smaller topic is not large, even on an empty host.

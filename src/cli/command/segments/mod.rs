@@ -1,6 +1,8 @@
 //! `segments`: what retention does with each segment, why, and what would change that. Changes nothing.
 //!
-//! The text lists the topics of a host or the segments of a partition, with the explanations below them.
+//! The text lists the topics of a host or the segments of a partition, with the explanations below them. A segment's
+//! *verdict* is what retention does with it, and a `Surprise` is the cause of a verdict that an operator would not
+//! expect. Text is cut to a page between two flushes, and `Foldable` parts of a higher rank are left out first.
 
 mod explanation;
 pub(in crate::cli) mod json;
@@ -202,7 +204,7 @@ impl Listing<'_> {
             return Foldable::Detail(SMALL_PARTITION_RANK).write(out, |out| report.write(out, log));
         }
         report.write(out, log)?;
-        // A new page, so that the causes do not push a warning out.
+        // The flush begins a new page, so that these causes do not push a later warning off this one.
         out.flush()
     }
 
@@ -247,7 +249,7 @@ impl Listing<'_> {
         let largest = host.logs.iter().max_by_key(|log| log.facts.bytes());
         let what_if = args.what_if.map(|limits| limits.to_string());
         let (text, command) = if has_expired && !host.is_served && !deletes_new_records {
-            // `a-1` would select a topic of that name.
+            // Partitions are written as `a:1`, because `a-1` would select a topic of that name if there is one.
             let partitions = args.partition.iter();
             let each = || partitions.map(|partition| format!("{}:{}", partition.topic, partition.partition)).collect();
             let names = topic_arguments(&args.partition).unwrap_or_else(each);
