@@ -156,7 +156,8 @@ fn offline(report: &StartupReport, reads: OfflineReads) -> Option<(u64, Basis)> 
     })
 }
 
-/// Returns the limit that this startup will exceed at its current rate.
+/// Returns the kill that will end this startup at its current rate. A limit that is only inferred from earlier kills
+/// counts only until the startup has outlived those.
 fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
     let began = prospect.began?;
     let age = prospect.now.0.saturating_sub(began.0);
@@ -177,7 +178,7 @@ pub(crate) fn is_kill_ahead(history: &StartupHistory, age: i64) -> bool {
 pub(super) fn latest_end(history: &StartupHistory) -> Option<i64> {
     let [first, last] = history.failed.last_chunk()?;
     let lived = match last.end {
-        // SIGKILL leaves no line in the log.
+        // SIGKILL leaves no line in the log, so the time between the last two starts stands in for the lifetime.
         StartupEnd::Killed => last.began?.0.saturating_sub(first.began?.0),
         _ => last.lasted_ms?,
     };
@@ -343,7 +344,8 @@ fn ends(failed: &[StartupAttempt]) -> String {
     }
 }
 
-/// Returns what to do. The kernel's kills may be those of another JVM, so the other advice still follows.
+/// Returns the advice: to add memory if the kernel has killed a JVM, and whether to wait or to recover offline. Both
+/// are given, because the killed JVM may not have been this broker.
 fn advice(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
     let advice = comparison(prospect, kill);
     if !lacks_memory(prospect.history) {

@@ -1,4 +1,5 @@
-//! What a check has read about a broker. `ops::check` gathers it, and `judge` turns it into a verdict.
+//! What a check has read about a broker. `ops::check` gathers it, and `judge` turns it into a verdict. A *cut* is a
+//! truncation of a partition, and the *scan* simulates Kafka's log recovery.
 //!
 //! A fact that was not read keeps its default, and raises no alarm. It cannot lead to SAFE TO START either, because
 //! `CheckSources` then lists its source as missing.

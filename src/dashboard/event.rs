@@ -149,7 +149,7 @@ pub enum Event {
     CheckScanned(Arc<RecoveryPlan>),
     CheckStopped,
     CheckFailed(String),
-    /// The check has a newer report. The advice is the way to open its next step, if it has one.
+    /// The check has a newer report, with the next step that it recommends once it has chosen one.
     Report(Arc<HostReport>, Option<Arc<BrokerAdvice>>),
     Lifecycle(Lifecycle),
     StartupChecked(StartupCheck),

@@ -2,7 +2,8 @@
 //!
 //! The *driver*, `ops::next_step`, fills them in. It reads a costly fact only when a route asks for it (`Unread`), and
 //! notes each plan that it tried in vain (`RouteAttempts`). A volume is *served* if a running broker uses it. A
-//! *remedy* is one way to free space, and a *flood* is a topic whose writes are filling a volume.
+//! *remedy* is one way to free space, a *limit* is a lower retention setting, a *budget* says how many bytes a volume
+//! has and needs, and a *flood* is a topic whose writes are filling a volume.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -46,14 +47,14 @@ pub(crate) struct SpaceOptions<'a> {
 pub(crate) struct RouteChoices {
     /// The topics that lose no record for space.
     pub(crate) spared: BTreeSet<String>,
-    /// The limits that wait for a broker.
+    /// The limits that are queued until a broker answers.
     pub(crate) pending: Vec<PendingLimit>,
     /// Whether the operator has confirmed a cleanup that leaves the unrecognized files. The route then skips them.
     pub(crate) keeps_unknown_files: bool,
 }
 
 impl RouteChoices {
-    /// Returns the spared topics as a cleanup and a shorter retention take them.
+    /// Returns the spared topics as a map from each name to `false`, which means that it may lose no records.
     pub(super) fn topics(&self) -> TopicChoices {
         self.spared.iter().map(|topic| (topic.clone(), false)).collect()
     }
@@ -101,7 +102,7 @@ pub(crate) struct BrokerControl {
     pub(crate) must_stop: bool,
     /// The step that must come first, because it is not certain that no broker uses the log dirs.
     pub(crate) doubt: Option<NextStep>,
-    /// The commands of its service, if that is known. A hold is a stop that no supervisor undoes.
+    /// The shell commands of its service, if that is known. `hold` stops it so that no supervisor starts it again.
     pub(crate) start: Option<String>,
     pub(crate) stop: Option<String>,
     pub(crate) hold: Option<String>,

@@ -1,8 +1,10 @@
 //! Stage 3 of a route (see `route`): chooses how much to free on the volumes that no running broker uses, and how.
 //!
-//! A *remedy* is one way to free space, such as a move to another log dir. `Candidates` lists what a cleanup could
-//! take, and `Choices` says what it may take. A topic *floods* a volume if its writes are filling it, and *pays* if it
-//! loses records. A *limit* is a lower retention setting, which acts only at Kafka's next retention check.
+//! A *remedy* is one way to free space, such as a move to another log dir. A *cleanup* is one plan that applies such
+//! remedies. `Candidates` lists what it could take, and `Choices` says what it may take. A topic *floods* a volume if
+//! its writes are filling it, and *pays* if it loses records. A *limit* is a lower retention setting, which acts only
+//! at Kafka's next retention check. *Headroom* is 5% of the volume, freed for new records. `VolumePlanner` adds the
+//! steps for one volume, and `Chooser` picks its amount and remedies.
 //!
 //! Lossless remedies make room for an hour of new records. Moves keep the broker down, so they make room only for its
 //! first hours. While topics flood the volume, only they pay. If they are compacted or internal, no topic does. If the
@@ -27,7 +29,8 @@ use crate::plan::cleanup::{
 use crate::plan::volumes::{MIN_KEPT_DIVISOR, VolumeLayout};
 use crate::terms::{Order, Timestamp};
 
-/// No record is deleted while more than one part in this many of the need may be records that leaders have deleted.
+/// Leaders can still count records that they have deleted, which inflates the space that a catch-up needs. If that is
+/// more than one part in this many of the need, the route waits for them before it deletes any record.
 const DOUBTFUL_DIVISOR: u64 = 8;
 
 /// What a cleanup frees on one volume.
@@ -41,7 +44,8 @@ pub(crate) struct VolumeCleanup {
     /// The number of partitions that lose all their records.
     pub(crate) emptied: usize,
     pub(crate) deleted: DeletedFiles,
-    /// The compaction that lacks the least room for its first survivors, if any lacks some.
+    /// Of the offline compactions that lack the space to write the records that they keep, the one that lacks the
+    /// least.
     pub(crate) blocked_compaction: Option<Remedy>,
 }
 
@@ -116,7 +120,8 @@ impl DeletedFiles {
     }
 }
 
-/// Adds the steps that free the bytes of each goal. The broker cannot start, or a plan cannot run, without them.
+/// Adds the steps that free the bytes of each goal. Each volume gets deletions of files that are not Kafka's, and then
+/// a cleanup. The route ends early at a question or a wait that may spare records.
 pub(super) fn add_steps(
     space: SpaceOptions<'_>,
     goals: &[VolumeGoal],
@@ -145,7 +150,8 @@ pub(super) fn add_steps(
         planners.push(planner);
         volumes.push(cleanup);
     }
-    // A limit deletes records on all volumes, so it waits until none has a question or a wait that may spare them.
+    // If records must be deleted, limit the flood on the running cluster first. That deletes on all volumes, so it is
+    // added only after the loop, in which any volume can end the route with a way to spare the records.
     if size == Size::WithHeadroom && volumes.iter().any(VolumeCleanup::loses_records) {
         let with_cleanup = [steps.as_slice(), &[RouteStep::Cleanup(volumes.clone())]].concat();
         steps.extend(ahead::steps_before_start(space, &with_cleanup)?);
@@ -172,7 +178,8 @@ pub(super) fn add_steps(
 
 /// Works like [`add_steps`] for a broker that could start, but would run out of space before a new limit acts.
 pub(super) fn add_steps_to_run(space: SpaceOptions<'_>, goals: &[VolumeGoal], steps: &mut Vec<RouteStep>) -> Stage {
-    // The producers can be stopped in place of the cleanup. Nothing stops the writes of an idle broker.
+    // If planning the cleanup has failed, skip it, because stopping the producers helps too. That is not enough if a
+    // volume lacks the space even for an idle broker's own writes.
     let holds_idle_broker = space.budgets.iter().all(VolumeBudget::holds_idle_broker);
     if has_cleanup_failed(space) && holds_idle_broker {
         return ControlFlow::Continue(());
@@ -224,9 +231,11 @@ fn has_cleanup_failed(space: SpaceOptions<'_>) -> bool {
 
 /// Returns the volumes that one plan can free. The others get a plan of their own after it.
 fn one_plan(mut volumes: Vec<VolumeCleanup>, space: SpaceOptions<'_>) -> Vec<VolumeCleanup> {
-    // The topic of the first volume applies to every other one that names none.
+    // Volumes that free too little come first, then those that lose records. Among equals, one that is not restricted
+    // to a topic leads, because a plan applies the first volume's topic to all others that name none.
     volumes.order_by_key(|volume| (!volume.is_short(), !volume.loses_records(), volume.choices.topic.is_some()));
-    // Moves that are not enough stay without a loss, so that the later deletion can have a backup.
+    // If the first volume frees too little and any volume loses records, the first gets a plan of its own. A plan with
+    // moves keeps no backup, so this lets the later deletion have one.
     let is_split =
         volumes.first().is_some_and(VolumeCleanup::is_short) && volumes.iter().any(VolumeCleanup::loses_records);
     if is_split || space.has_tried(RouteAttempt::JointCleanup) {
@@ -300,7 +309,7 @@ impl VolumePlanner<'_> {
         let cleanup = VolumeCleanup::new(&dir, &self.list.list(), amount.target, amount.choices);
         let cleanup = self.for_rescue(cleanup, steps)?;
         let is_enough = cleanup.selection.gain >= needed;
-        // A file that is still written would take the little that a lossless cleanup frees.
+        // Ask about a large file that a program still uses, if the cleanup would delete records or free too little.
         if let Some(file) = &self.volume.part.others.file_in_use
             && file.bytes >= needed.max(cleanup.budget.headroom())
             && (cleanup.loses_records() || cleanup.selection.gain < cleanup.budget.headroom())
@@ -339,7 +348,7 @@ impl VolumePlanner<'_> {
 
     /// Returns `cleanup`, or a larger one if the volume would not last 12 hours without deleting more records.
     fn for_rescue(&self, cleanup: VolumeCleanup, steps: &[RouteStep]) -> Stage<VolumeCleanup> {
-        // The check after a move or a compaction decides on the rest.
+        // A cleanup with a move or a compaction is not enlarged. The check after it shows whether more must be freed.
         if self.size != Size::WithHeadroom || cleanup.selection.marked().any(Remedy::has_no_undo) {
             return ControlFlow::Continue(cleanup);
         }
@@ -425,7 +434,8 @@ pub(super) fn with_records(list: &Candidates<'_>, choices: &Choices) -> Choices 
     Choices { is_lossless: false, topic: topic.map(str::to_owned), ..choices.clone() }
 }
 
-/// A compaction cannot be undone, so one that frees less than the headroom is taken only to spare records.
+/// Checks whether all compactions together free less than the headroom. A compaction cannot be undone, so such a small
+/// one is taken only if it spares valid records.
 fn is_compaction_small(list: &Candidates<'_>) -> bool {
     let freed: u64 =
         list.others.remedies.iter().filter(|remedy| remedy.is_compaction()).map(|remedy| remedy.freed).sum();
@@ -468,6 +478,7 @@ impl Chooser<'_> {
         (selection, Choices { also, ..choices })
     }
 
+    /// Chooses only the needed bytes: by lossless remedies if they are worth a plan, and else by files or records.
     fn exact(&self) -> ChosenCleanup {
         let (selection, choices) = self.lossless(self.needed);
         if self.is_a_step(&selection) {
@@ -482,7 +493,8 @@ impl Chooser<'_> {
         let budget = &self.list.others.budget;
         let roomy = self.needed.saturating_add(budget.headroom());
         let hour = budget.wanted().max(self.needed);
-        // No backup or replica is given up only for the space that is not needed.
+        // Only the kinds of remedies that the needed bytes take may free the extra room, so it costs no backup or
+        // replica.
         let (mut selection, mut choices) = self.lossless(self.needed);
         let mut wanted = hour.max(roomy).max(budget.cleaner);
         if self.compaction_adds_headroom(wanted, &choices) {
@@ -500,6 +512,7 @@ impl Chooser<'_> {
             }
         }
         let gain = self.select(wanted, &choices).gain.min(wanted);
+        // If the volume would fill before a new limit acts, allow the other lossless kinds for that amount too.
         if self.needed > 0 && gain < self.until_limit() && budget.is_short(gain) {
             (selection, choices) = self.lossless(self.until_limit());
         }
@@ -516,15 +529,16 @@ impl Chooser<'_> {
         self.files_or_records(selection.plan.missing, choices, target, self.until_limit())
     }
 
-    /// Returns the bytes that must last until a limit of the culprit acts. It deletes no more than that limit may.
+    /// Returns the bytes to free so that the volume lasts until a limit on the `culprit` acts. That is at least the
+    /// needed bytes, and otherwise at most three quarters of that topic's deletable segments.
     fn until_limit(&self) -> u64 {
         let logs = self.list.logs.iter().filter(|log| Some(log.topic_partition.topic.as_str()) == self.culprit);
         let bytes: u64 = logs.flat_map(|log| &log.segments).map(|segment| segment.freed).sum();
         self.list.others.budget.missing_until_limit().min(bytes - bytes / MIN_KEPT_DIVISOR).max(self.needed)
     }
 
-    /// Kafka's cleaner needs room for its own copy, so a volume that lacks space is compacted for the `wanted` bytes
-    /// too.
+    /// Checks whether allowing compactions frees notably more of the `wanted` bytes, on a volume that lacks space. This
+    /// is not left to Kafka's log cleaner, because that needs free space for its own copy.
     fn compaction_adds_headroom(&self, wanted: u64, choices: &Choices) -> bool {
         if self.needed == 0 || !self.allowed.also.contains(&Also::Compaction) {
             return false;
@@ -554,7 +568,7 @@ impl Chooser<'_> {
             return ChosenCleanup { target, choices, files };
         }
         let mut choices = Choices { is_lossless: false, topic: self.culprit.map(str::to_owned), ..choices };
-        // A compaction that is not worth a step is not worth the backup of the records either.
+        // Leave the compactions out if the records are enough, because a plan with a compaction keeps no backup.
         let without_compaction = choices.clone().without(Also::Compaction);
         if self.select(self.needed, &without_compaction).plan.missing == 0 {
             choices = without_compaction;
@@ -585,7 +599,8 @@ fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<
     if let Some(flood) = budget.topic() {
         return Some(flood);
     }
-    // A topic without a deletable segment is still the cause, so that no bystander pays for it.
+    // Of the topics that fill the volume together, prefer one with a deletable segment. If none has one, the first is
+    // still named, so that no other topic loses records.
     let deletable =
         budget.growers.iter().find(|topic| list.logs.iter().any(|log| log.topic_partition.topic == **topic));
     if let Some(grower) = deletable.or(budget.growers.first()) {
@@ -600,8 +615,8 @@ fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<
     (is_most_of_volume || !is_enough(None) && is_enough(Some(topic))).then_some(topic)
 }
 
-/// Returns the files that are not Kafka's. An unrecognized one may be needed, so it is worth a question only if it
-/// spares all records.
+/// Returns the files that are not Kafka's. One that krescue does not recognize may be needed, so it is included only if
+/// all files together free the `missing` bytes.
 fn files_for(list: &Candidates<'_>, missing: u64) -> Vec<Remedy> {
     let other_files = list.others.remedies.iter().filter(|remedy| remedy.also().is_none());
     let is_enough = other_files.clone().map(Remedy::gain).sum::<u64>() >= missing;

@@ -1,4 +1,5 @@
-//! Picks the remedy (a way to free space) to recommend when the operator asks for a volume's list of remedies.
+//! Picks the remedy (a way to free space) to recommend when the operator asks for a volume's list of remedies. Each
+//! *row* of a `RemedyList` is one remedy, and its `pending` bytes are those that Kafka is already moving or deleting.
 
 use super::next_step::{NextStep, StepKind};
 use super::relief::{QUESTION_DIVISOR, ReliefSteps};
@@ -8,8 +9,8 @@ use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyList};
 use crate::plan::volumes::{BrokerSpace, Horizon, VolumeReport};
 
-/// Returns the first remedy of the lasting fix for the volume of `list`, among the `budgets` of its broker. A
-/// limit also fits the other `brokers`.
+/// Returns the first remedy that makes the volume of `list` fit for good, or `None` if it is not at risk. `budgets` has
+/// all volumes of its broker. A lower retention setting is sized to fit the volumes of the other `brokers` too.
 pub(crate) fn best_for_volume(
     list: &RemedyList,
     budgets: &[VolumeBudget],
@@ -41,7 +42,7 @@ pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<us
     {
         return Some(harmless);
     }
-    // Nothing is lost while Kafka is freeing space.
+    // Remedies that lose a file or records are recommended only while Kafka is not already freeing space.
     if list.pending == 0 {
         let large = missing.min(budget.total / QUESTION_DIVISOR);
         let source = choices.topic.as_deref().or(budget.topic());
@@ -53,7 +54,8 @@ pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<us
             return costly;
         }
     }
-    // No topic pays for other growth, or for space that a move is freeing.
+    // Shorten all large topics only if the volume is or will soon be nearly full, a topic grows fastest, and no replica
+    // is moving away.
     let is_ordinary = list.pressure.fastest().is_none_or(|share| share.cause.topic().is_some());
     if !list.pressure.is_tight() || !is_ordinary || list.is_moving_away {
         return None;
@@ -76,7 +78,7 @@ pub(crate) fn after_list(list: &RemedyList) -> RouteStep {
     }
 }
 
-/// Returns what is worth a look on volumes that all have room.
+/// Returns an optional step for volumes that all have room: to preview a balance, or the deletion of stale files.
 pub(crate) fn tidy_up(report: &VolumeReport, is_stopped: bool) -> Option<NextStep> {
     if is_uneven(report) {
         return Some(StepKind::PreviewBalance.into());

@@ -1,4 +1,4 @@
-//! Picks from a report the problems that each step is about, and knows the kind of step that settles each finding.
+//! Picks from a report the problems that each step is about, and knows the kind of step that resolves each finding.
 //!
 //! The stages of a route (the steps back to a broker that serves) call these queries. A `Problem` is a finding with its
 //! place, and its `Cure` says which kind of repair to try. To *accept* a loss is to confirm that records are gone, so
@@ -97,7 +97,7 @@ impl HostReport {
         self.blocking().find(|problem| problem.kind == ProblemKind::GapAtEnd)
     }
 
-    /// Returns the worst problem that a recovery settles. Among warnings, that is damage that Kafka would refetch.
+    /// Returns the worst problem that a recovery resolves. Among warnings, that is damage that Kafka would refetch.
     pub(crate) fn worst_to_recover(&self) -> Option<&Problem> {
         let problems = self.serious().filter(|problem| Cure::of(problem) == Cure::Recover);
         problems.max_by_key(|Problem { finding, .. }| {

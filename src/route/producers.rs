@@ -36,8 +36,8 @@ struct Shortfall<'a> {
 }
 
 impl Shortfall<'_> {
-    /// Returns a quota that slows the flood. Returns `None` unless it is below both the present writes and three
-    /// quarters of the `current` quota. If the volume leaves no time to try a second quota, the first is the lowest.
+    /// Returns a quota at which the free space lasts, or `None` unless that is below both the present writes and three
+    /// quarters of the `current` quota. If there is no time to lower it later, it starts at the lowest allowed rate.
     fn quota(&self, space: SpaceOptions<'_>, current: Option<u64>) -> Option<RouteStep> {
         if !is_flood(self.budget, self.topic) || space.has_tried(RouteAttempt::Quota) {
             return None;
@@ -48,7 +48,7 @@ impl Shortfall<'_> {
         let lowest = here.max(elsewhere).saturating_mul(BYSTANDER_FACTOR).max(MIN_QUOTA).next_multiple_of(1024);
 
         let written = self.budget.bytes_per_second.max(1);
-        // Under a quota, the writes show how many times Kafka grants it.
+        // Kafka grants a quota to each client id. Writes of 3 MiB/s under a quota of 1 MiB/s show three such shares.
         let granted = current.map_or(1, |quota| written.div_ceil(quota.max(1)));
         let has_second_try = self.budget.free / written > SECOND_TRY_SECONDS || self.budget.startup > 0;
         let wanted = if has_second_try { rounded_bytes(self.allowed / granted / FLOOD_FACTOR) } else { 0 };
@@ -91,7 +91,7 @@ fn at_start<'a>(space: SpaceOptions<'_>, budget: &'a VolumeBudget, gain: u64) ->
 /// Returns the quota that the running cluster should get before this broker starts, if one is needed and possible.
 pub(super) fn before_start(space: SpaceOptions<'_>, budget: &VolumeBudget, gain: u64) -> Stage<Option<RouteStep>> {
     match at_start(space, budget, gain) {
-        // The writes under an earlier quota are judged once the broker runs.
+        // If a quota is set already, it is left alone until the running broker shows its effect.
         Some(late) if !space.has_quota() => late.measured_quota(space),
         _ => ControlFlow::Continue(None),
     }
@@ -99,7 +99,7 @@ pub(super) fn before_start(space: SpaceOptions<'_>, budget: &VolumeBudget, gain:
 
 /// Returns the quota that a flooded volume may need after the start, or else the stop of the producers that it needs.
 pub(super) fn after_start(space: SpaceOptions<'_>, budget: &VolumeBudget, gain: u64) -> Option<RouteStep> {
-    // Clients that have waited write faster at first.
+    // Only half of the freed bytes count, because clients that have waited write faster at first.
     let quota = at_start(space, budget, gain / 2)?.quota(space, None);
     quota.or_else(|| Some(at_start(space, budget, gain)?.pause()))
 }
@@ -114,7 +114,9 @@ pub(super) fn stop_before(space: SpaceOptions<'_>, last: NextStep) -> NextStep {
     }
 }
 
-/// Adds to the `steps` of a running broker what keeps its volumes from filling until the `remedies` have acted.
+/// Slows the producers if a volume of a running broker would be full before the `remedies` have freed space. It adds to
+/// `steps` a wait until the writes show the effect of a new quota, or else a lower quota, or else a request that the
+/// operator stops the producers.
 pub(super) fn bridge(space: SpaceOptions<'_>, remedies: &[RouteStep], steps: &mut Vec<RouteStep>) -> Stage {
     let Some(late) = space.budgets.iter().find_map(|budget| while_served(space, budget, remedies)) else {
         return ControlFlow::Continue(());
@@ -160,7 +162,8 @@ fn while_served<'a>(
     } else if let Some(seconds) = budget.limit_due_in()
         && remedies.iter().any(is_freeing)
     {
-        // The forecast takes a limit to have been in effect at the last retention check, and knows no earlier one.
+        // Kafka has yet to apply a new limit. The forecast assumes that it has, so divide the free space by the write
+        // rate instead. If an earlier limit has already acted, the volume does not count as short.
         if pressure.first_limit_age > Some(budget.retention_delay_s()) {
             return None;
         }
@@ -172,7 +175,7 @@ fn while_served<'a>(
         SHORT_SECONDS
     };
     let remedy_s = remedy_s.max(moving_s).max(1);
-    // The busy minutes of an ordinary topic are no reason to stop anyone.
+    // Unless the topic is a flood, its long-term rate must fill the volume too. A few busy minutes stop no producer.
     let is_certain = is_flood(budget, topic) || pressure.projection.fills_at_lasting_rates(float(remedy_s));
     if lasts_s? > remedy_s || !is_certain {
         return None;
@@ -180,13 +183,16 @@ fn while_served<'a>(
     Some(Shortfall { budget, topic, allowed: budget.free / remedy_s })
 }
 
-/// A new limit reaches this host's metadata log, and so the forecast, a moment after the cluster reports it.
+/// Checks whether the cluster reports a size limit for `topic` that the forecast lacks. The forecast reads this host's
+/// metadata log, which gets a new limit a moment later.
 fn has_newer_limit(space: SpaceOptions<'_>, pressure: &Pressure, topic: &str) -> bool {
     let reported = space.cluster.and_then(|cluster| cluster.limits.get(topic));
     reported.is_some_and(|limits| pressure.projection.lacks_size_limit(topic, limits.bytes))
 }
 
-/// Returns the step about this host's temporary quota: to lift it, or the reason why it must stay.
+/// Returns what to do about the temporary quota that krescue has set from this host, if there is one. It simulates each
+/// volume without the quota. The quota is lifted unless it is too new to judge, replicas are still being copied, a
+/// volume would fill, or a limit has yet to free the space that the producers' backlog needs.
 pub(super) fn settle_quota(space: SpaceOptions<'_>) -> Option<RouteStep> {
     let age = space.pressures().find_map(|pressure| pressure.quota_age)?;
     if space.has_tried(RouteAttempt::LiftQuota) {

@@ -41,7 +41,7 @@ pub(crate) enum RouteRepair {
     /// Recovers the partitions, each with the option that loses the least.
     Recover,
     AcceptLoss,
-    /// Recovers an undamaged broker offline, because a limit kills Kafka's own recovery.
+    /// Recovers an undamaged broker offline, because a timeout or a lack of memory keeps killing Kafka's own recovery.
     SkipRecovery,
     /// Recovers an undamaged broker offline, to spare Kafka a second pass over what the check has scanned.
     RecoverFaster,
@@ -141,10 +141,10 @@ pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> St
             },
         };
         if matches!(manual.kind, StepKind::AllowSalvage { .. }) {
-            // Most damage that stays does not forbid the start, so whatever does comes first.
+            // Keep this step for later and continue. Most damage that cannot be salvaged does not forbid the start.
             unrepaired = Some(manual);
         } else if still_blocking(report, steps).next().is_some() {
-            // What Kafka makes of the partitions depends on the small files and on the metadata log.
+            // End the route at the operator's step. The later repairs depend on the small files and the metadata log.
             return end_with_manual(facts, steps, manual);
         } else {
             unrepaired.get_or_insert(manual);
@@ -158,7 +158,8 @@ pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> St
     ControlFlow::Continue(if has_damage { unrepaired } else { None })
 }
 
-/// Adds the step for what forbids the start although no repair is left. `unrepaired` is the step of a refused repair.
+/// Handles the problems that forbid the start although no repair is left. The operator fixes them by hand, or accepts
+/// the loss if they are only about records that are already gone. `unrepaired` is the step of a refused repair.
 fn settle_the_rest(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, unrepaired: Option<&NextStep>) -> Stage {
     let report = facts.report;
     let blocking: Vec<_> = still_blocking(report, steps).collect();

@@ -22,7 +22,8 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// A broker has a process within this many ms after its start, and none within as many after its stop.
 const SERVICE_MS: i64 = 60_000;
-/// After a release, the kubelet starts a container within its longest back-off, and the entry script follows.
+/// How many ms to wait for a process once the operator lets a pod start again. It covers the kubelet's longest
+/// back-off.
 const BACK_OFF_MS: i64 = 360_000;
 /// For this many ms after a startup or a change of the quota, the rate of the writes is not known yet.
 const SETTLE_MS: i64 = 60_000;
@@ -39,9 +40,9 @@ pub(crate) struct Run {
     was_up: bool,
     /// When the operator has let a supervisor start the broker, as by the release of a pod.
     released_at: Option<Timestamp>,
-    /// When Kafka has acted on the last limit at the latest. A volume can still fill until then.
+    /// Until when the run watches the volumes, because a new limit, a quota or the startup has yet to show its effect.
     watch_until: Option<Timestamp>,
-    /// When the rates after the start begin to count.
+    /// When the burst of writes after the startup is taken to be over, so that the write rates can be trusted.
     settles_at: Option<Timestamp>,
 }
 
@@ -79,7 +80,7 @@ impl Run {
     pub(crate) fn on_taken(&mut self, step: &OutlineStep, at: Timestamp) {
         self.consent.spend(step.task, &step.cost);
         self.taken.push((step.task, at));
-        // Only the rate after it shows whether the producers fit.
+        // After a quota was set or lifted, watch for a minute to see whether the new write rate fits the volumes.
         if matches!(step.task, OutlineTask::Quota | OutlineTask::LiftQuota) {
             self.watch_until = self.watch_until.max(Some(Timestamp(at.0 + SETTLE_MS)));
         }
@@ -89,7 +90,7 @@ impl Run {
         }
     }
 
-    /// Notes that the start which the run has asked the operator for is coming, although there is no process yet.
+    /// Notes that the operator has let a supervisor start the broker. That counts as the start, even without a process.
     pub(crate) fn on_release(&mut self, now: Timestamp) {
         self.taken.push((OutlineTask::Start, now));
         self.released_at = Some(now);
@@ -100,7 +101,8 @@ impl Run {
         !self.was_up && self.released_at.is_some_and(|at| now.0 - at.0 < BACK_OFF_MS)
     }
 
-    /// Notes that a process has the log dirs. After a wait at the start, the operator has started it.
+    /// Notes that a process uses the log dirs. `was_awaited` says that the run was waiting for the operator to start
+    /// it.
     pub(crate) fn on_process(&mut self, now: Timestamp, was_awaited: bool) {
         if was_awaited && !self.has_started() {
             self.taken.push((OutlineTask::Start, now));
@@ -151,8 +153,8 @@ impl Run {
                 return if is_restarting || is_launching { Decision::Wait } else { Decision::Ask(Halt::FailedStart) };
             }
         }
-        // The burst of writes after a start is no reason to lower retention again. In an emergency, a quota comes
-        // first.
+        // Watch instead of asking for a further limit, while the last change has yet to show its effect. An unhealthy
+        // broker gets no such delay, unless it has just started or a quota protects it.
         if let Some(until) = self.watch_until.max(self.settles_at)
             && now < until
             && (self.has_just_started(now) || report.label() == Label::Healthy || self.has_quota())
@@ -173,7 +175,8 @@ impl Run {
         }
     }
 
-    /// Returns the shown stop, for a broker that keeps restarting. supervisord ignores one between two restarts.
+    /// Returns the confirmed stop step for a broker in a crash loop, or why the run must halt. The stop may be
+    /// repeated, because supervisord ignores one that comes between two restarts.
     pub(crate) fn stop_of_loop(&self) -> Result<OutlineStep, Halt> {
         if self.has_started() {
             return Err(Halt::FailedStart);
@@ -212,7 +215,7 @@ impl Run {
         if let Some(excess) = excess {
             return Decision::Ask(Halt::Beyond(excess));
         }
-        // A volume may need many moves and files, and each of those is another one.
+        // Moves and file deletions may repeat without a bound, because each is about another replica or file.
         let is_series = matches!(step.task, OutlineTask::Move | OutlineTask::DeleteFiles);
         if self.count(step.task) >= MAX_ALIKE && !is_series { Decision::Ask(Halt::Repeats) } else { Decision::Take }
     }
@@ -235,7 +238,7 @@ impl Run {
                 None => Decision::Take,
             },
             OutlineTask::Wait | OutlineTask::Check => Decision::Wait,
-            // Other hosts may be on their own way back.
+            // The step is to bring other brokers back. Wait, because a run on their own host may be doing that.
             _ if step.code.as_deref() == Some(NextStep::OTHER_REPLICAS) => Decision::Wait,
             _ if self.consent.has_shown(step) => Decision::Wait,
             _ if is_forbidden => Decision::Ask(Halt::Forbidden),
@@ -250,7 +253,8 @@ impl Run {
         outline: &Outline,
         now: Timestamp,
     ) -> Decision {
-        // A temporary change from before the run is the operator's to settle.
+        // A broker whose only problem is an earlier temporary setting counts as well. The operator restores that
+        // setting.
         let is_well = next.kind == StepKind::SettleSetting || report.label() == Label::Healthy;
         let has_plan = outline.steps.iter().any(|step| step.task.is_plan());
         let is_rescued = outline.steps.is_empty() || is_well && !has_plan;
@@ -388,7 +392,7 @@ impl Consent {
     /// Returns what `step` would do beyond the outline if its plan has this `cost`.
     pub(crate) fn excess(&self, step: &OutlineStep, cost: &StepCost) -> Option<Excess> {
         let found = self.unconfirmed(step).or_else(|| match step.task {
-            // Kafka keeps deleting by a limit, so it can overtake any group.
+            // A limit is not checked for consumer groups. Kafka keeps deleting by it, so it can overtake any group.
             OutlineTask::Limit if !cost.limits.is_empty() => {
                 self.lower_limit(&cost.limits).or_else(|| self.more_records(step.task, cost))
             }
@@ -466,6 +470,7 @@ impl Consent {
         None
     }
 
+    /// Returns a consumer group that the loss of `cost` affects, and that the outline did not name.
     fn other_group(&self, cost: &StepCost) -> Option<Excess> {
         let shown = || self.shown.costs().flat_map(StepCost::lost);
         // The outline has said that it does not know all groups.
@@ -477,6 +482,7 @@ impl Consent {
         Some(Excess::Group(other.group.clone()))
     }
 
+    /// Returns a partition that loses offsets outside the ranges that the outline showed.
     fn other_range(&self, cost: &StepCost) -> Option<Excess> {
         // Kafka never acknowledged a half-written batch.
         let mut lost = cost.lost().filter(|entry| entry.state != RecordState::Incomplete && !entry.accepted);
@@ -485,6 +491,7 @@ impl Consent {
         lost.find(|entry| !is_shown(entry)).map(|entry| Excess::Range(entry.partition.clone()))
     }
 
+    /// Returns a decision about damage, or a deleted file, that the outline did not show.
     fn other_choice(&self, cost: &StepCost) -> Option<Excess> {
         let is_decided = |decision| self.shown.costs().any(|shown| shown.decisions.contains(decision));
         if let Some((name, _)) = cost.decisions.iter().find(|&decision| !is_decided(decision)) {

@@ -2,7 +2,9 @@
 //!
 //! A *route* is the list of steps back to a broker that serves. Two sources compete for the next step: the steps that
 //! this file *plans*, mostly to free volumes, and the cause of the health verdict. `health_first` decides between them.
-//! The dashboard calls it for each frame, because its samples are newer than its last check.
+//! The dashboard calls it for each frame, because its samples are newer than its last check. A volume is *tight* (it
+//! raises the alarm) if it is 90% full or will be within a day. A *limit* is a lower retention setting, and a *flood*
+//! is a topic whose writes are filling a volume.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -45,7 +47,7 @@ pub(crate) enum Planned {
 pub(super) fn route(facts: RouteFacts<'_>) -> Route {
     let health = facts.report.health.as_ref();
     let mut route = Route::default();
-    // Nothing is planned beside a startup or a shutdown.
+    // No step is planned while the broker is starting or stopping, or another krescue has locked its log dirs.
     if !health.is_some_and(is_busy) {
         let mut advice = None;
         route = Route::build(|steps| add_steps(facts, steps, &mut advice));
@@ -54,7 +56,7 @@ pub(super) fn route(facts: RouteFacts<'_>) -> Route {
     if route.steps.is_empty() && route.unread.is_some() {
         return route;
     }
-    // These limits wait for a broker that answers.
+    // If no step sends the queued limits now, they are listed after the steps.
     if route.unread.is_none() && !route.steps.iter().any(|step| matches!(step, RouteStep::SendLimits(_))) {
         route.later.extend(facts.space.choices.pending.iter().cloned());
     }
@@ -85,12 +87,14 @@ fn planned_subject(facts: RouteFacts<'_>, first: &RouteStep) -> Planned {
     }
 }
 
+/// Adds the steps in order of urgency: send the queued limits, free and restart for an offline log dir, then free the
+/// volumes in use. `advice` gets the first step of a permanent fix, which is not a part of the route.
 fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, advice: &mut Option<RouteStep>) -> Stage {
     let RouteFacts { report, space, .. } = facts;
     let has_offline_dir = report.of_kind(ProblemKind::Offline).is_some();
     if !space.choices.pending.is_empty() && !space.has_tried(RouteAttempt::SendLimits) {
         let mut limits = vec![RouteStep::SendLimits(space.choices.pending.clone())];
-        // A limit that the operator has typed goes at once.
+        // Limits that krescue has proposed may need a producer quota until they act. Typed ones are sent without it.
         if !has_offline_dir && space.choices.pending.iter().all(|limit| limit.is_proposed) {
             producers::bridge(space, &limits.clone(), &mut limits)?;
         }
@@ -173,7 +177,8 @@ fn relieve_served_volumes(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -
     }
     let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some());
     if rescue.iter().all(RouteStep::is_wait) {
-        // Without a flood that the operator could stop, only the lasting fix can end a quota that must stay.
+        // Only waits are left, so the step about krescue's temporary quota goes first. The advice to keep the quota is
+        // left out if it would hide a wait, or a permanent fix that can end the quota.
         let awaits_advice = !has_flood && remedies(&advice).next().is_some();
         let quota = producers::settle_quota(space);
         let is_kept = matches!(quota.as_ref().and_then(RouteStep::manual), Some(StepKind::KeepQuota { .. }));
@@ -186,10 +191,10 @@ fn relieve_served_volumes(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -
         && step.has_code(NextStep::STOP_PRODUCERS)
     {
         match &next {
-            // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the
-            // stop.
+            // All topics are growing normally, and a permanent fix exists. Drop the steps, so that this fix becomes the
+            // next step instead of stopping the producers.
             Some(RouteStep::Relieve(_)) if !has_flood => rescue.clear(),
-            // Nothing else makes the room that the producers wait for.
+            // The producers must stay stopped until the volume is larger, so enlarging it becomes a step too.
             Some(RouteStep::Manual(step)) if matches!(step.kind, StepKind::EnlargeVolume { .. }) => {
                 rescue.push(step.clone().into());
             }
@@ -204,7 +209,8 @@ fn remedies(steps: &[RouteStep]) -> impl Iterator<Item = &Remedy> {
     steps.iter().filter_map(RouteStep::remedy)
 }
 
-/// Restarts a broker whose deleted files make a volume tight. It would keep the segments that a limit deletes open too.
+/// Adds a restart if the broker keeps deleted files open on a tight volume. A limit would free nothing, because the
+/// broker would keep the segments that it deletes open too.
 fn restart_for_held_files(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     let RouteFacts { report, space, .. } = facts;
     let must_await_peer = report.health.as_ref().is_some_and(|health| health.before_restart.is_some());
@@ -225,7 +231,8 @@ fn is_busy(health: &Health) -> bool {
     matches!(health.label, Label::Starting | Label::CrashLoop | Label::Stopping | Label::Start(_))
 }
 
-/// Returns the step of the health, unless the `planned` one goes first.
+/// Returns the step that the health verdict calls for, or `None` if the `planned` step is more urgent. If either would
+/// restart the broker while a peer or the quorum is down, it returns the step that brings those back instead.
 pub(crate) fn health_first(health: &Health, planned: Planned) -> Option<NextStep> {
     let own = is_first(health, planned).then(|| {
         if health.lacks_login {
@@ -268,7 +275,7 @@ fn is_first(health: &Health, planned: Planned) -> bool {
     if planned != Planned::Precaution {
         return false;
     }
-    // A temporary change is settled only once the volumes fit.
+    // Any problem goes before a precaution, except a temporary setting, which is restored only once the volumes fit.
     health.cause.is_problem() && !matches!(health.cause, HealthCause::EmergencySetting { .. })
 }
 

@@ -1,7 +1,9 @@
 //! Builds the route of a stopped broker: the steps after which it serves again. `route` lists the numbered stages.
 //!
 //! A route is *open* if it ends at a step whose result decides what follows. `try_plan` adds a repair unless planning
-//! it has failed before. A *budget* says how many bytes a volume lacks, and a *limit* is a lower retention setting.
+//! it has failed before. A *budget* says how many bytes a volume lacks, and a *limit* is a lower retention setting. A
+//! `Cure` is the kind of repair that a problem needs. `Cure::Host` means that krescue sees the wrong files, or not all
+//! of them, as when a disk is not mounted.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -142,7 +144,7 @@ pub(crate) fn end_crash_loop(report: &HostReport, broker: &BrokerControl) -> Opt
     (is_endless || is_futile).then(|| StepKind::EndCrashLoop(broker.stop.clone()).into())
 }
 
-/// Checks whether the first step is needed whatever a scan will find.
+/// Checks whether the first step is known without reading any batch, as for a crash loop or a full volume.
 pub(crate) fn is_certain_before_scan(report: &HostReport, broker: &BrokerControl) -> bool {
     if end_crash_loop(report, broker).is_some() || report.of_kind(ProblemKind::UnfinishedCompaction).is_some() {
         return true;
@@ -166,14 +168,15 @@ fn make_files_usable(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage
     {
         return end_with(steps, NextStep::fix(problem));
     }
-    // Until the segment is back, its file looks damaged, and a repair would give up its records.
+    // Finish an interrupted offline compaction first. Its segment looks damaged, and a repair would give up its
+    // records.
     if let Some(guard) = report.of_kind(ProblemKind::UnfinishedCompaction) {
         if try_plan(facts, steps, RouteRepair::FinishCompaction)? {
             return ControlFlow::Break(End::Open);
         }
         return end_with(steps, NextStep::fix(guard));
     }
-    // Any other change would keep the interrupted job from being resumed.
+    // Resume an interrupted split of a segment first, because any other change would make that impossible.
     if let Some(split) = report.problems.iter().find(|problem| problem.kind == ProblemKind::HalfSplit) {
         return end_with(steps, NextStep::follow_advice(split));
     }
@@ -185,7 +188,8 @@ fn make_files_usable(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage
             try_plan(facts, steps, RouteRepair::UnreadableFiles)?;
         }
     }
-    // A broken small file keeps its log dir from taking part in a move, so a fix can spare records.
+    // Apply `preflight --fix` before freeing space. A broken small file, such as a checkpoint, keeps its log dir out of
+    // any move, so that records might be deleted instead.
     let lacks_space = facts.space.budgets.iter().any(|budget| budget.missing() > 0);
     if report.fixable().is_some() && lacks_space && report.of_kind(ProblemKind::CopyBack).is_none() {
         match outcome(facts, RouteRepair::Fix) {
@@ -231,7 +235,8 @@ fn free_volumes(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     ControlFlow::Continue(())
 }
 
-/// A fix that lacks space may be all that stands between the broker and a move. It then gets only what it needs.
+/// Returns how much the cleanup frees. If `preflight --fix` lacks space and a volume could take moves, it deletes
+/// records only for that fix, because moves may then free the rest without a loss.
 fn size_of_cleanup(facts: RouteFacts<'_>) -> Size {
     let is_fix_waiting = outcome(facts, RouteRepair::Fix) == Some(&AttemptOutcome::LacksSpace);
     if is_fix_waiting && has_volume_with_space(facts) { Size::ForRepair } else { Size::WithHeadroom }
@@ -241,7 +246,8 @@ fn has_volume_with_space(facts: RouteFacts<'_>) -> bool {
     facts.space.budgets.iter().any(|budget| budget.move_room() > 0)
 }
 
-/// Stage 5. `unrepaired` is the step for damage that stays.
+/// Stage 5. Adds an offline recovery if that is needed or faster, the limits and the quota for a topic that fills a
+/// volume, and then the start. `unrepaired` is the operator's step for damage that no plan repairs, and ends the route.
 fn start(facts: RouteFacts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<RouteStep>) -> Stage {
     let report = facts.report;
     let is_recovery_killed = report.last_stop.as_ref().is_some_and(|stop| stop.series.is_recovery_killed);
@@ -264,7 +270,8 @@ fn start(facts: RouteFacts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Ro
     if !report.has_unread_batches() {
         let restraints = ahead::steps_before_start(facts.space, steps)?;
         steps.extend(restraints);
-        // The budgets do not have the effect of such steps. The check after them decides.
+        // Ask to stop the producers if a volume would refill at once. After a cleanup or a quota, the next check
+        // decides.
         let is_changed = steps.iter().any(|step| step.makes_room() || step.is_quota());
         if report.of_kind(ProblemKind::Refills).is_some() && !is_changed {
             last = producers::stop_before(facts.space, last);
@@ -303,7 +310,7 @@ fn last_step(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage<NextSte
         };
         return ControlFlow::Continue(NextStep::from(step).about(failure.finding.code));
     }
-    // A step that is certain before the scan has ended is followed by whatever that finds.
+    // The batches must be read before the start, also if the earlier steps were chosen before the scan had ended.
     if report.has_unread_batches() || report.stage < ReportStage::Scanned && !steps.is_empty() {
         return ControlFlow::Continue(check_batches());
     }

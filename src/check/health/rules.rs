@@ -162,7 +162,7 @@ fn forbidden_startup(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<Healt
     })
 }
 
-/// A timeout or a probe ends the recovery before it is done. Each startup begins it again.
+/// Applies if a timeout or a probe will kill this startup before its recovery is done. Each startup begins it again.
 fn doomed_recovery(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let OngoingStartup { report, history, .. } =
         facts.starting().filter(|startup| may_recover(startup.report, facts.check))?;
@@ -213,11 +213,12 @@ fn stalled_startup(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthC
     Some(HealthCause::StalledStartup { seconds, progress: StartupProgress::of(startup.report) })
 }
 
-/// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.
+/// Applies to a startup after two or more failed ones. It is a crash loop, unless this startup shows that it will not
+/// fail as the last two did.
 fn after_failures(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let startup @ OngoingStartup { report, history, .. } = facts.starting()?;
     let description = crash_loop_of(report, history)?;
-    // A single kill after an error is how an operator ends the loop.
+    // Ignore a last attempt that was killed after one that failed with an error. That is how an operator ends the loop.
     let was_ended =
         matches!(history.failed.as_slice(), [.., before, last] if last.was_killed() && !before.was_killed());
     let mut last_two = history.failed.iter().rev().take(2).skip(was_ended.into());
@@ -251,7 +252,7 @@ fn failed_volume(known: KnownHealth<'_>) -> Option<HealthCause> {
     Some(HealthCause::FailedDir { dir: dir.name.clone(), state })
 }
 
-/// The files of a dead disk may show nothing, but the broker knows what it has taken offline.
+/// Applies if the broker reports one of its own log dirs as offline. The files of a dead disk may show nothing.
 fn dir_reported_offline(known: KnownHealth<'_>) -> Option<HealthCause> {
     if full_volume(known).is_some() {
         return None;
@@ -276,6 +277,7 @@ fn offline_volumes<'a>(facts: &HealthFacts<'a>) -> impl Iterator<Item = &'a Brok
     facts.volumes.iter().filter(|volume| volume.state == cluster::BrokerDirState::Offline)
 }
 
+/// Applies if a volume that is or will soon be nearly full meets `applies`. It names the worst such volume first.
 fn filling(known: KnownHealth<'_>, applies: fn(&Pressure) -> bool) -> Option<HealthCause> {
     let served = known.facts.dirs.iter().filter(|dir| known.state(dir) != LogDirState::Offline);
     let tight = served.filter_map(|dir| Some((dir.name.clone(), dir.pressure.clone().filter(Pressure::is_tight)?)));
@@ -349,7 +351,7 @@ fn unavailable(known: KnownHealth<'_>) -> Option<HealthCause> {
     peer_fault(known, effect).or(Some(HealthCause::Unavailable(effect)))
 }
 
-/// A live broker's replica is out of sync after a restart, and while a reassignment adds it.
+/// Applies if a replica of a live broker is out of sync, as after a restart or while a reassignment adds it.
 fn catching_up(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let Some(health) = facts.answer() else {
         return facts.catch_up.clone().filter(CatchUp::is_behind).map(HealthCause::CatchingUpOnDisk);

@@ -20,8 +20,8 @@ pub(crate) struct Hazard {
 /// The part of a startup that meets a hazard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HazardStage {
-    /// Only a log recovery meets it. Kafka deletes the clean shutdown marker first, so the files do not show a
-    /// recovery.
+    /// Only a log recovery meets it. The files do not show whether one runs, because Kafka deletes the clean shutdown
+    /// marker before it loads any partition.
     Recovery,
     Loading,
     /// The broker fails even after it has loaded its partitions.

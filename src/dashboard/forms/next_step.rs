@@ -1,5 +1,6 @@
-//! `R` opens the *next step*: the action that the automatic check recommends (its *advice*), or one that resolves the
-//! refusal of a plan. If the broker needs several steps, `R` opens their list, the *route*.
+//! `R` opens the *next step*: the action that the automatic check recommends (its *advice*), or one that removes the
+//! reason why a plan was refused, such as a cleanup for a plan that lacks space. If the broker needs several steps, `R`
+//! opens their list, the *route*.
 //!
 //! If the step needs the broker's Kafka version, a form asks for it.
 
@@ -100,7 +101,8 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -
     true
 }
 
-/// Opens the step that leads on from the refusal of the plan on screen. Returns `false` if `is_wanted` rejects it.
+/// If the plan on screen was refused, opens the step that removes the cause. Returns `false` if there is none, or if
+/// `is_wanted` rejects it.
 pub(crate) fn after_refusal(state: &mut State, is_wanted: impl Fn(&NextStep) -> bool, effects: &mut Effects) -> bool {
     let (Some(Overlay::Plan(dialog)), Some(shown)) = (state.view.top(), &state.world.plan) else {
         return false;
@@ -180,7 +182,7 @@ pub(crate) fn on_version_action(state: &mut State, mut form: VersionForm, action
     replace(state, Overlay::Version(form));
 }
 
-/// Draws why no plan was made, with the step that leads on.
+/// Draws why no plan was made, and offers the step that removes the cause.
 pub(crate) fn refused(refused: &Refused, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("No plan was made", 88);
     dialog.body.line(with_keys(&refused.text(), theme));

@@ -51,7 +51,8 @@ pub(super) struct AutoCheck {
     worker: Option<RunningCheck>,
     /// Changes with each start and each cancellation, so that the late messages of an earlier check are ignored.
     id: u64,
-    /// Whether the operator has asked for the check. It then binds the ports, and counts its problems in a notice.
+    /// Whether the operator has asked for the check. It then tests whether the broker's ports are free, and counts its
+    /// problems in a notice.
     is_requested: bool,
     /// Whether the operator has asked to read what the saved scan covers.
     is_full: bool,
@@ -61,9 +62,9 @@ pub(super) struct AutoCheck {
     listed_problems: Option<Vec<Problem>>,
     /// The result of the last scan, until the host may have changed.
     pub(super) scanned: Option<Arc<RecoveryPlan>>,
-    /// Why that scan forbade a start. It outlasts the scan, so that a later startup can be judged by it.
+    /// The partitions for which that scan forbade a start. They outlast the scan, to warn if the broker starts anyway.
     pub(super) bans: Option<Bans>,
-    /// The next step that the screen names.
+    /// The request that plans the next step on screen, for when the operator presses `R`.
     pub(super) advised: Option<Box<Offered>>,
     started_at: Option<Instant>,
     cluster: ClusterChange,
@@ -176,7 +177,8 @@ impl Dashboard {
             && !self.is_inspecting()
             && let Some(running) = self.host.clone().filter(|host| host.broker_state.is_running())
         {
-            // The problems of the next startup are listed only on request.
+            // Without a listing, `list_problems` shows nothing. A running broker's startup problems show only on
+            // request.
             self.check.listing.clear();
             self.check.due = Some(running);
         }
@@ -335,7 +337,7 @@ impl Dashboard {
             self.check.is_full = true;
             self.start_inspection(InspectionPurpose::Again);
         } else if !is_preparing && self.check.worker.is_none() {
-            // Without a plan to show, the operator asked for the scan itself.
+            // Reuse the last scan if the operator waits for a plan. Otherwise the request is for a new scan.
             if self.check.scanned.is_some() && self.state.view.pending == Pending::ShowPlan {
                 return false;
             }
@@ -354,7 +356,8 @@ impl Dashboard {
         }
     }
 
-    /// Asks the preflight rules again when a volume has filled up or has space again, because they decide the verdict.
+    /// Repeats the check when a volume has filled up, gone offline or got space again, because that changes the
+    /// verdict.
     pub(super) fn watch_space(&mut self) {
         let world = &self.state.world;
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);

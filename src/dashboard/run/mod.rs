@@ -1,5 +1,7 @@
 //! The event loop, which is the only part of the dashboard that does I/O. It waits for keys, messages of threads and
-//! ticks, passes them to `update::handle`, performs the returned effects, and draws at most once a frame.
+//! ticks, passes them to `update::handle`, performs the returned effects, and draws at most once a frame. The *check*
+//! is an automatic `krescue preflight`. It follows each *inspection*, which opens the broker and lists its log dirs. A
+//! *job* is the separate process that applies a plan.
 
 mod check;
 mod effects;
@@ -154,7 +156,7 @@ struct Dashboard {
     reading: Option<WorkerHandle>,
     /// The worker that reads the keys of a compacted partition.
     key_reading: Option<WorkerHandle>,
-    /// The step that resolves the newest refusal of a plan.
+    /// What `R` plans after the last plan was refused: the request that removes the cause, such as a cleanup for space.
     offered: Option<Box<Offered>>,
     /// The thread that checks a confirmed plan against the disk, and then starts its job.
     gate: Option<RunningGate>,
@@ -278,7 +280,8 @@ impl Dashboard {
     fn start(&mut self, show: Show) {
         let is_named = !self.context.mirror.is_empty();
         if is_named || matches!(show, Show::Mirror) {
-            // A broker's own log dirs are read on request only.
+            // Read the mirror at once only if its sources were named. This broker's own log dirs are read when the
+            // operator asks.
             let read = is_named.then_some(Action::Refresh);
             for action in std::iter::once(Action::ShowPane(PaneId::Mirror)).chain(read) {
                 self.update(Event::Action { action, at: now() });

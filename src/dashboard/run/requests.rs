@@ -93,7 +93,8 @@ impl Dashboard {
         self.form = self.start_worker(context, request, Some(submission));
     }
 
-    /// Returns the options and the request that answer `submission`; `None` for a step that is no longer offered.
+    /// Returns the options and the request that answer `submission`. A next step is looked up by its arguments, in the
+    /// step after a refused plan (`offered`) and in the check's (`advised`). It is `None` if neither matches any more.
     fn request_of(&self, submission: &Submission) -> Option<(Context, Request)> {
         match submission {
             Submission::Plan { request, bootstrap } => {
@@ -130,7 +131,7 @@ impl Dashboard {
     /// Returns the options and the request of a next step, as this session applies it.
     pub(super) fn for_session(&self, step: RequestStep) -> (Context, Request) {
         let mut context = with_current_time(&step.context);
-        // A step is chosen as a command of its own, which does not inherit `--read-only`.
+        // The step's options are those of a standalone command, so restore this session's `--read-only` and state dir.
         context.settings.policy = self.context.settings.policy.clone();
         context.settings.state_dir.clone_from(&self.context.settings.state_dir);
         match step.request {
@@ -340,6 +341,7 @@ impl Dashboard {
         });
     }
 
+    /// Performs the I/O of a route. A *limit* is a retention setting that is stored until the broker can take it.
     pub(super) fn run_route_task(&mut self, task: RouteTask) {
         let context = with_current_time(&self.context);
         match task {

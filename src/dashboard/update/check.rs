@@ -2,7 +2,8 @@
 //! beginning and end of a crash loop.
 //!
 //! The *check* is the automatic `krescue preflight`. It never changes the pane, a dialog or a plan that is on screen.
-//! Its *advice* is the next step, and its *outline* lists the *route*, which is all steps to a serving broker.
+//! Its *advice* is the next step, and its *outline* lists the *route*, which is all steps to a serving broker. `touch`
+//! makes a table sort its rows again before the next frame.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -107,6 +108,7 @@ pub(super) fn on_action(state: &mut State, action: &Action) {
     }
 }
 
+/// Keeps the present verdict on screen while the dashboard repeats the check of a stopped broker.
 pub(super) fn on_recheck_due(state: &mut State) {
     if state.frozen.is_none() && state.world.is_broker_down() {
         let verdict = stopped::of_disk(state);

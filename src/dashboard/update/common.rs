@@ -1,4 +1,5 @@
-//! The small changes of the state that many panes and forms make.
+//! The small changes of the state that many panes and forms make. `touch` makes a table filter and sort its rows again
+//! before the next frame, and `tell` shows a notice in the footer.
 
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::{Effect, Effects};
@@ -106,6 +107,7 @@ pub(crate) fn quit(state: &mut State, effects: &mut Effects) {
     }
 }
 
+/// Freezes the screen on a copy of the current facts, or resumes the live ones.
 pub(crate) fn freeze(state: &mut State) {
     state.frozen = match state.frozen.take() {
         Some(_) => None,

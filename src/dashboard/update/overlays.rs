@@ -203,7 +203,8 @@ pub(super) fn on_refused(state: &mut State, refused: Refused, effects: &mut Effe
     }
 }
 
-/// Cleans up after the dialogs that were closed, by a key or by any other event.
+/// Runs after every event, and drops what closed dialogs have left: a form that waits for no plan any more, the form
+/// that Esc would return to, the review of a closed plan, a form's pending request, and the plan that it got.
 pub(super) fn after_event(state: &mut State, effects: &mut Effects) {
     let is_waiting = current(state).is_some_and(|form| waits_for_plan(form));
     if is_waiting && state.view.pending != Pending::ShowPlan {
@@ -219,7 +220,7 @@ pub(super) fn after_event(state: &mut State, effects: &mut Effects) {
     }
     match current(state) {
         Some(Overlay::Planning) | None => cancel_request(state, effects),
-        // The form that a cancelled plan returns to makes a new one.
+        // The operator is back at the choice of repairs. Its old plan is dropped below, because Enter makes a new one.
         Some(Overlay::Recover(form)) if matches!(form.step, RecoverStage::Choosing(_)) => {}
         Some(_) => return,
     }

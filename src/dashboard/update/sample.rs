@@ -27,9 +27,10 @@ pub(super) fn on_sample(state: &mut State, sample: HostSample) {
     join_volumes(state);
 }
 
+/// Copies the sample's sizes to the partition table, and marks that table for sorting.
 pub(super) fn join_rows(state: &mut State) {
     let is_starting = state.world.is_starting().is_some();
-    // A new partition has no row on the map until its settings are read.
+    // A new partition shows in the Segments pane only once its settings are read, so request that read.
     state.view.segments.last_read.is_outdated |= state.world.logs.take_sampled_sizes(is_starting);
     state.view.table.touch();
 }

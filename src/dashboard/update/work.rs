@@ -1,4 +1,6 @@
-//! Handles the events of scans, plans and jobs, and reports them in notices and log lines.
+//! Handles the events of scans, plans and jobs, and reports them in notices and log lines. A *job* is the process that
+//! applies a plan, and the *gate* checks the plan against the disk before it. A *loss account* lists the records that a
+//! plan deletes. `touch` makes a table sort its rows again.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -69,7 +69,7 @@ pub(in crate::route) fn steps_before_start(space: SpaceOptions<'_>, steps: &[Rou
     }
     let ReliefSteps { harmless, losses, .. } =
         rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
-    // The answer about a file may spare the records, and the check after a move knows where the flood goes.
+    // Set no limit yet if deleting a file may spare the records, or if the cleanup moves the flood to another volume.
     let moves_growth =
         |step: &RouteStep| matches!(step, RouteStep::Cleanup(all) if all.iter().any(VolumeCleanup::moves_growth));
     if !harmless.is_empty() || steps.iter().any(moves_growth) {
@@ -151,7 +151,7 @@ pub(crate) fn headings(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Vec<(Pat
     all
 }
 
-/// Returns what an expert would try on the volumes that need attention.
+/// Returns optional tips for the volumes at risk: to release the blocks reserved for root, or to lower `segment.ms`.
 pub(crate) fn hints(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Vec<Hint> {
     let mut hints = Vec::new();
     let mut savings = Vec::new();

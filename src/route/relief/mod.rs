@@ -1,4 +1,5 @@
-//! Relieves volumes that would fill: for the 12 hours of a rescue, or for good as capacity advice.
+//! Chooses how to free volumes that would fill while the broker runs. A *rescue* only makes them last 12 hours.
+//! *Capacity advice*, the *lasting* fix, makes their usage level off for good.
 //!
 //! The planner works on a [`VolumeLayout`], which has the usage of all volumes until its [`Horizon`]. It takes the
 //! fullest volume first, and applies each remedy to the layout before it chooses the next one:
@@ -10,9 +11,10 @@
 //! 5. For a rescue, the oldest records. For capacity, the same share of the retention of all large topics.
 //! 6. For capacity, a larger volume.
 //!
-//! A *remedy* is one way to free space. A topic *floods* a volume if its writes are filling it, and a *cut* lowers a
-//! retention setting. A volume is *served* if a running broker uses it. It is *tight*, and raises the *alarm*, if it is
-//! 90% full or will be full within a day. Its *peak* is its highest predicted usage.
+//! A *remedy* is one way to free space. A topic *floods* a volume if its writes are filling it, and a *limit* is a
+//! lower retention setting. A topic *pays* if it loses records. A volume is *served* if a running broker uses it. It is
+//! *tight*, and raises the *alarm*, if it is 90% full or will be full within a day. Its *peak* is its highest predicted
+//! usage.
 
 pub(super) mod ahead;
 
@@ -173,14 +175,14 @@ impl<'a> Volume<'a> {
         &self.pressure.projection
     }
 
-    /// Checks whether a limit makes it last, as far as the history of its writes shows. That is a limit of the last
-    /// day, or that of a flood, which another host may have set.
+    /// Checks whether it has a limit that makes it last 12 hours, by the history of its writes. That is a limit which
+    /// this host has set in the last day, or a size limit on a flood, which any host may have set.
     ///
-    /// That limit has left it nearly full, so the first minutes of any other writes would ask for more.
+    /// Such a volume loses no more records. It is nearly full by design, so each short burst would otherwise cost some.
     fn is_held_by_limit(&self) -> bool {
         let has_limit = self.pressure.limit_age.is_some() || self.projection().limited_flood().is_some();
         let lasts = self.pressure.full_in().is_none_or(|seconds| seconds >= RESCUE_SECONDS);
-        // A quota hides what the producers need.
+        // Under a quota, the measured writes are too low to show that it lasts.
         has_limit && self.pressure.quota_age.is_none() && lasts
     }
 
@@ -216,7 +218,8 @@ impl<'a> Planner<'a> {
         for volume in &volumes {
             layout.occupy(volume.index, volume.budget.lasting_startup());
         }
-        // A flood that pauses may come back. A lasting limit is worth that doubt only if there would then be no time.
+        // Assume that a flood which has paused is over. Only a lasting fix assumes that it resumes, if a volume would
+        // then be full within an hour.
         if horizon != Horizon::Lasting || !volumes.iter().any(|volume| volume.pressure.is_soon_full()) {
             layout.end_paused_floods();
         }
@@ -268,7 +271,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Adds the remedies for a volume. Without `may_lose`, only lossless ones.
+    /// Adds the remedies for a volume, in the order that the module's comment lists. Without `may_lose`, only lossless
+    /// ones.
     fn make_fit(&mut self, volume: Volume<'a>, may_lose: bool) {
         let enough = self.enough(volume);
         if self.take_harmless(volume, self.peak(volume).saturating_sub(enough)) {
@@ -290,7 +294,8 @@ impl<'a> Planner<'a> {
         if self.is_rescue() {
             return self.delete_records(volume);
         }
-        // A second cut needs a volume that would be full. One that only stays above the alarm after its cut must grow.
+        // Ask for a larger volume if this one would still reach 90%. That is tolerated if it has got a limit in the
+        // last day, is not tight now, and would never be full.
         let is_tolerated =
             volume.pressure.limit_age.is_some() && !volume.pressure.is_tight() && relief.peak < volume.budget.total;
         if volume.pressure.forecast.percent(relief.peak) >= NEARLY_FULL && !is_tolerated {
@@ -304,6 +309,7 @@ impl<'a> Planner<'a> {
             return false;
         }
         let filling = volume.pressure.fastest().and_then(|share| share.cause.topic());
+        // If a compacted topic grows fastest, settings that make the log cleaner keep it small count as enough.
         if let Some(remedy) = volume.rows().find(|row| row.bounds_growth() && row.topic() == filling) {
             self.relief.harmless.push(RouteStep::Relieve(volume.change(remedy.clone())));
             return true;
@@ -360,6 +366,7 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// Applies `moves` to the layout and adds a step for each, or one step that balances all log dirs.
     fn add_moves(&mut self, volume: Volume<'a>, moves: &[VolumeMove]) {
         let Some(list) = volume.list else {
             return self.add_later_moves(volume, moves);
@@ -380,7 +387,8 @@ impl<'a> Planner<'a> {
                 brokers: list.broker.into_iter().collect(),
                 ..Remedy::new(action, list.movable.get(partition).copied().unwrap_or(0))
             };
-            // A new limit has yet to free the space that this move counts on.
+            // If the destination lacks the space now, wait for Kafka to free it, unless a limit or a deletion comes
+            // first.
             let has_room = destination.is_some_and(|budget| budget.move_room() >= remedy.freed);
             if has_room || !self.relief.losses.is_empty() {
                 self.relief.moves.push(volume.change(remedy));
@@ -414,8 +422,8 @@ impl<'a> Planner<'a> {
         self.relief.rest.push(step.into());
     }
 
-    /// A rescue has not ended before its limit, its deletion or its move has freed the space, or while the rates are
-    /// unknown.
+    /// Adds a wait for a tight volume while a limit, a deletion or a move has yet to free its space, or while its
+    /// replicas catch up and so hide the write rates. The wait keeps the rescue from counting as finished.
     fn await_rescue(&mut self, volume: Volume<'a>) {
         if !volume.pressure.is_tight() {
             return;
@@ -424,7 +432,8 @@ impl<'a> Planner<'a> {
         let dir = list.dir.clone();
         let bytes = list.pending;
         let excess = self.peak(volume).saturating_sub(self.enough(volume));
-        // Retention that only keeps up with the writes has less than this to delete.
+        // Kafka is freeing more than routine retention would: over 5% of the volume, and twice the writes until its
+        // check.
         let is_unusual = bytes > volume.budget.headroom().max(2 * self.layout.written_until_check(volume.index));
         if (bytes > 0 || excess > 0)
             && let Some(seconds) = volume.budget.limit_due_in()
@@ -456,7 +465,8 @@ impl<'a> Planner<'a> {
         self.wait(step);
     }
 
-    /// Adds the step for a volume that reaches `peak` bytes after all lasting remedies.
+    /// Asks the operator to enlarge a volume that reaches `peak` bytes after all lasting remedies. If Kafka is still
+    /// freeing space or rolling a segment, it adds a wait instead.
     fn give_up(&mut self, volume: Volume<'a>, peak: u64) {
         let Some(list) = volume.list else { return };
         // A compaction that may free nothing loses nothing either, so it is worth a try before a larger volume.
@@ -488,7 +498,7 @@ impl<'a> Planner<'a> {
             }
             tolerated = self.layout.part(volume.index, FILLS_PERCENT);
         }
-        // A second cut needs more than a new estimate as its reason.
+        // After a limit in the last day, retention is shortened again only if the volume would be completely full.
         if volume.pressure.limit_age.is_some() {
             tolerated = volume.budget.total;
         }
@@ -506,7 +516,7 @@ impl<'a> Planner<'a> {
 
     /// Adds a size limit for the flooding `topic`, or else a segment roll. Returns whether it has a limit afterwards.
     fn limit_flood(&mut self, volume: Volume<'a>, topic: &str) -> bool {
-        // The flood's own limit is judged once it has acted. No other topic pays for a spared one.
+        // Add nothing if the topic's limit is queued or has yet to act, or if the operator has spared the topic.
         let choices = self.space.choices;
         if choices.is_pending(topic) || choices.spared.contains(topic) || volume.budget.limit_due_in().is_some() {
             return false;
@@ -527,7 +537,7 @@ impl<'a> Planner<'a> {
         };
         self.layout.set_limits(&limit.change());
         let freed = volume.projection().deleted_by(&limit.change());
-        // The limit applies to all volumes, and this one was found with the earlier one in effect.
+        // Replace the limit that another volume got for this topic. The new one was sized with that one in effect.
         self.relief.losses.retain(|earlier| earlier.remedy.topic() != Some(topic));
         self.relief.losses.push(loss(volume, RemedyAction::Retention(limit), freed));
         true
@@ -598,7 +608,8 @@ impl<'a> Planner<'a> {
             layout.peaks().get(volume.index).is_some_and(|peak| *peak <= self.enough(volume))
         };
         let is_repeated = list.logs.iter().any(|log| volume.pressure.is_restrained(&log.topic_partition.topic));
-        // A deletion would take most of the history of a volume that is still half empty, and gain little time.
+        // A running broker's volume that is half empty, or has had a deletion or a quota already, needs to last only 6
+        // hours before records are deleted. Deleting earlier would cost much and gain little time.
         let is_half_empty = volume.budget.used() < volume.budget.total / 2;
         let can_wait = volume.list.is_some() && (is_repeated || is_half_empty);
         let seconds = if can_wait { REPEAT_SECONDS } else { RESCUE_SECONDS };
@@ -613,7 +624,7 @@ impl<'a> Planner<'a> {
         if awaits_effect || lasts(given_up.gain, &choices, seconds) {
             return Some((given_up.gain, choices));
         }
-        // A topic at its size limit has not grown, and would soon fill the space again.
+        // Spare the topics at their size limit if the others are enough. They have not grown, and would soon refill.
         let mut sparing = choices.clone();
         for topic in volume.projection().topics_at_size_limit() {
             sparing.topics.insert(topic.to_owned(), false);
@@ -629,7 +640,8 @@ impl<'a> Planner<'a> {
                 too_few = middle;
             }
         }
-        // A topic with a short retention loses in vain what Kafka would delete within those hours anyway.
+        // Spare each topic whose loss does not help, as when its retention would delete those records within hours
+        // anyway.
         let selection = list.select(enough, &choices, &Marks::default());
         enough = selection.gain;
         for (topic, bytes) in lost_by_topic(list, &selection).into_iter().take(MAX_CHECKED_TOPICS) {
@@ -642,6 +654,7 @@ impl<'a> Planner<'a> {
         Some((enough, choices))
     }
 
+    /// Shortens the retention of all large topics by the same percentage (a `Fit`), so that the volume levels off.
     fn shorten_large_topics(&mut self, volume: Volume<'a>) {
         if !self.is_filled_by_topics(volume) || self.space.has_tried(RouteAttempt::Fit) {
             return;

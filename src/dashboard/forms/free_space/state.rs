@@ -4,7 +4,8 @@
 //! (data loss).
 //!
 //! The rows are selected automatically, or by the *marks* that the operator has set in the Volumes pane. While the
-//! broker serves the volume, the form lists changes to the running cluster instead (`live`).
+//! broker serves the volume, the form lists changes to the running cluster instead (`live`). A row is *marked*
+//! (`is_marked`) if its box in this form is checked, whichever way it was selected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -367,8 +368,8 @@ impl FreeDialog {
         }
     }
 
-    /// Marks or unmarks a remedy that has no pieces. A file takes the place of whatever the automatic selection needed
-    /// for the amount.
+    /// Marks or unmarks a remedy that has no pieces, and unmarks the other rows of its partition. A marked file counts
+    /// toward the amount, so an automatic selection is made again with fewer other rows.
     fn toggle_whole(&mut self, at: usize) {
         let Some(remedy) = self.remedies.get(at).cloned() else {
             return;
@@ -642,7 +643,8 @@ impl FreeDialog {
             [] => recommended == Some(*at) && may_select(remedy),
             marks => marks.iter().any(|mark| self.is_served_remedy_in(mark, remedy)),
         });
-        // Of the rows that exclude each other, the one with the least loss comes last and stays.
+        // Mark from the bottom up. Each mark clears the rows that it excludes, so the top one, which loses least,
+        // stays.
         for at in rows.map(|(at, _)| at).rev().collect::<Vec<_>>() {
             self.toggle_served(at);
         }

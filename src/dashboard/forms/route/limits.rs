@@ -30,8 +30,8 @@ pub(crate) fn of_plan(state: &State) -> Option<&WantedLimits> {
     state.world.plan.as_ref().is_some_and(tries_limits).then_some(wanted)
 }
 
-/// Keeps the limits of the plan that the operator has just confirmed. This dashboard sends them without asking again,
-/// unless they delete more than that plan.
+/// Stores the limits of the cleanup that the operator has just confirmed, and starts a run whose only step sets them.
+/// That run sends them without asking again, unless they would delete more records than the cleanup did.
 pub(crate) fn on_confirmed(state: &mut State, effects: &mut Effects) {
     let Some(WantedLimits { limits, .. }) = of_plan(state).filter(|wanted| wanted.is_sent).cloned() else { return };
     effects.push(Effect::Route(RouteTask::KeepLimits(limits.clone())));

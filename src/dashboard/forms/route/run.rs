@@ -82,7 +82,8 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     end(state, RouteRunEnd::Stopped, effects);
 }
 
-/// Finishes a run that has stopped at its last limit, once another host has set that.
+/// Marks a run as finished if it had halted because a limit's loss was not counted, and the serving broker now needs no
+/// step. That happens when another host has set the limit.
 pub(crate) fn finish_if_settled(state: &mut State, effects: &mut Effects) {
     let report = state.world.logs.report();
     let is_serving =
@@ -163,7 +164,8 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
+/// Marks the start that the run waits for as done, once the operator has let a supervisor restart the broker. The sign
+/// is that the check of the stopped broker now advises a stop, or warns that it can start at any moment.
 fn follow_release(state: &mut State, effects: &mut Effects) {
     let is_pending = |step: &NextStep| step.kind.is_stop() || step.has_code(MAY_START);
     let is_released =
@@ -187,7 +189,7 @@ fn end_crash_loop(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Notes the process, and has it checked from time to time once its startup has ended.
+/// Tells the run that the broker has a process, and requests a check every few seconds once its startup has ended.
 fn follow_process(state: &mut State, effects: &mut Effects) {
     let now = state.now;
     let world = &state.world;
@@ -298,7 +300,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
         }
         RouteEvent::ServiceRan(action) => {
             let last_title = route.taken.last().map_or_default(|taken| taken.title.clone());
-            // A stop between two restarts may have to be repeated.
+            // A stop may have to be repeated in a crash loop, but is listed only once.
             let is_new = |step: &OutlineStep| action == ServiceAction::Start || step.title != last_title;
             if let Some(step) = finish_step(state).filter(is_new) {
                 add_taken(state, &step, None, effects);
@@ -353,6 +355,7 @@ pub(crate) fn on_job_ended(state: &mut State, hash: &str, outcome: &JobOutcome, 
 /// Takes the end of the plan with this `hash`, and its `failure` if it has one.
 pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, effects: &mut Effects) {
     let route = &mut state.view.route;
+    // A job is listed as taken when it starts. Unmark it as running now, or remove it from the list if it has failed.
     let is_own = matches!(&route.run, Some(ActiveRun { phase: RunPhase::Applying(_, own), .. }) if own == hash);
     let job = route.taken.iter().position(|taken| taken.running_plan.as_deref() == Some(hash));
     if let Some(at) = job {

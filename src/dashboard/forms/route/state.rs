@@ -25,7 +25,7 @@ pub(crate) struct RouteView {
     pub(crate) run: Option<ActiveRun>,
     pub(crate) end: Option<RouteRunEnd>,
     pub(crate) preview: RoutePreview,
-    /// The limits of the retention form, while its cleanup is being reviewed.
+    /// The limits that were typed in the retention form, while the plan of their cleanup is being reviewed.
     pub(crate) wanted: Option<WantedLimits>,
 }
 
@@ -91,11 +91,11 @@ pub(crate) enum RouteRunEnd {
     Halted(Halt),
     Failed(String),
     Stopped,
-    /// It belongs to a dashboard that has ended.
+    /// An earlier dashboard ended before its run had finished.
     Interrupted,
 }
 
-/// The limits that may follow a cleanup by the retention form.
+/// The limits that the retention form has used for a cleanup. If `is_sent`, the topics get them after the start too.
 #[derive(Debug, Clone)]
 pub(crate) struct WantedLimits {
     pub(crate) limits: Vec<PendingLimit>,

@@ -11,7 +11,8 @@ use crate::present::offline::request::Request;
 use crate::present::text::sentence;
 use crate::route::next_step::NextStep;
 
-/// A step that the screen names, with the arguments that identify it.
+/// The request that plans a next step when the operator presses `R`. The screen keeps only the `arguments` of the
+/// step's command, and the event loop finds this request again by them.
 #[derive(Debug, Clone)]
 pub(crate) struct Offered {
     pub(crate) arguments: Vec<String>,

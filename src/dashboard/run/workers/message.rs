@@ -37,11 +37,12 @@ pub(crate) enum Message {
     RulesPolled(Option<Box<RuleDigest>>, Duration),
     /// A message from the check with this number.
     Check(u64, CheckMessage),
-    /// The step that resolves the newest refusal of a plan.
+    /// A plan was refused. This is the request that removes the cause, if any, which the event loop keeps for `R`.
     Offered(Option<Box<Offered>>),
     /// The broker was inspected for a requested scan, or that failed.
     ReadyToScan(Result<Arc<Host>, String>),
-    /// The result of a poll. The presence is polled only once a log dir could be inspected.
+    /// A poll's result: whether the broker runs (`None` before the first inspection), and its files' mtimes if it read
+    /// them.
     Presence(Option<crate::host::HostBrokerState>, Option<Modified>),
     /// A job is running on these log dirs.
     JobRuns(JobId),
@@ -59,14 +60,15 @@ pub(crate) enum CheckMessage {
     Failed(String),
 }
 
-/// A partial or complete report, with what the forms need to open its step.
+/// A partial or complete report, with what the forms need to open its step. `advice` is that step for the screen, and
+/// `offered` is the request that plans it. `bans` says why the scan of the partitions (`plan`) forbids a start.
 pub(crate) struct Reported {
     pub(crate) report: Arc<HostReport>,
     pub(crate) advice: Option<Arc<BrokerAdvice>>,
     pub(crate) offered: Option<Box<Offered>>,
     pub(crate) plan: Option<Arc<RecoveryPlan>>,
     pub(crate) bans: Option<Bans>,
-    /// It is `None` if the cluster gave no answer.
+    /// A summary of the leaders and ISRs that the check used, to notice a later change. It is `None` without an answer.
     pub(crate) basis: Option<ClusterBasis>,
 }
 

@@ -50,7 +50,8 @@ impl StepPlanner {
         planned.unwrap_or_else(|error| failed(&error))
     }
 
-    /// Returns the cleanup that deletes no other valid records than the shown ones on its first volume.
+    /// Returns this step's cleanup, restricted to its first volume and to the valid segments that the operator
+    /// confirmed.
     fn as_shown(&self) -> Option<Request> {
         let Request::Cleanup(request) = &self.request else { return None };
         let pool = pool_of(request.on.as_deref()?);
@@ -64,6 +65,7 @@ impl StepPlanner {
         (self.step.task == OutlineTask::Cleanup).then_some(request)
     }
 
+    /// Makes and stores the plan, unless it has nothing to do, exceeds the consent or fails its preconditions.
     fn plan(&self, request: &Request) -> Result<RouteEvent, OpError> {
         let context = &self.context;
         let host = &self.opened.for_plan(context, HostAccess::FILES)?.with_access(prepare::access_of(request));

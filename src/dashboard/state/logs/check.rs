@@ -127,7 +127,7 @@ impl Logs {
         self.judged()?.0.verdict()
     }
 
-    /// Returns the way to open the report's next step.
+    /// Returns the next step that the check recommends, with what the `R` key needs to open it.
     pub(crate) fn advice(&self) -> Option<&Arc<BrokerAdvice>> {
         self.check.advice.as_ref()
     }

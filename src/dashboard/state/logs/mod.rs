@@ -1,7 +1,10 @@
 //! The broker's log dirs and partitions, as the dashboard knows them. Each partition dir has one *row*, which collects
-//! what listings, scans, jobs and Kafka's startups report. The *check* is the automatic `krescue preflight`.
+//! what listings, scans, jobs and Kafka's startups report. The *check* is the automatic `krescue preflight`. It runs
+//! the preflight *rules*, which read no batches, then scans the partitions, and then chooses a next step (the
+//! *advice*).
 //!
-//! A crash loop is held as one state, although its broker is down, launching, starting and failing by turns.
+//! `LoopWatch` keeps a crash loop on screen as one steady state, although its broker is down, launching, starting and
+//! failing by turns.
 
 mod check;
 mod rates;
@@ -397,7 +400,7 @@ pub(super) struct Results {
     before_job: Option<Box<Logs>>,
 }
 
-/// What the verdict needs beside the rows.
+/// The progress and the results of the check, and the other facts beside the rows from which the verdict is made.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Check {
     pub(crate) stage: CheckStage,
