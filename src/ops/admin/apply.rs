@@ -39,7 +39,7 @@ const READ_BACK_TIMEOUT: Duration = Duration::from_secs(15);
 /// The time between two attempts to read a change back.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// What stands for the arguments of a plan that the dashboard made.
+/// The audit log shows this in place of a command's arguments if the dashboard made the plan.
 pub(crate) const FROM_DASHBOARD: &str = "(on screen)";
 
 /// Whether an apply waits for a move to another log dir.
@@ -94,7 +94,7 @@ pub(crate) struct AppliedPlan {
 }
 
 impl ClusterAdmin<'_> {
-    /// Passes the gate, applies a plan and audits it. `words` are as for [`Self::gate`].
+    /// Checks, applies and audits a plan. `words` are the arguments of its krescue command; `None` in the dashboard.
     pub(crate) async fn apply(
         self,
         plan: &AdminPlan,
@@ -167,10 +167,11 @@ impl Apply<'_> {
         self.store.mark_applied(plan, &done.before, &self.who, clock::now())
     }
 
+    /// Applies an election, a group reset, a cancel of reassignments, or the decision to keep a temporary change.
     async fn run_task(&self, task: &AdminTask) -> Result<AppliedPlan, OpError> {
         let client = self.gate.client;
         let mut loss = self.gate.plan.loss.clone();
-        // krescue may be killed, and the account is the only record of where the logs were cut.
+        // The losses are audited first: if krescue is killed, nothing else shows where the logs were truncated.
         self.audit("begun".to_owned(), Some(&loss).filter(|loss| !loss.is_empty()))?;
         let cluster_id = task.cluster_id.as_deref();
         let sent = match &task.action {
@@ -190,6 +191,7 @@ impl Apply<'_> {
         Ok(AppliedPlan { result, reports: reports_after(&loss), loss, change: None })
     }
 
+    /// Saves the old values of a plan with one change, and sends that change.
     async fn change_single(&self, plan: &AdminChange, end: MoveEnd<'_>) -> Result<AppliedPlan, OpError> {
         let Gate { context, client, plan: AdminPlan { loss, .. }, .. } = self.gate;
         let mut before = match &plan.act {

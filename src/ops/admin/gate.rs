@@ -146,6 +146,7 @@ impl Gate<'_> {
             .hint(self.replan_hint())
     }
 
+    /// Refuses if the topic of `plan` was recreated, or a value that it replaces has changed since it was made.
     pub(super) async fn check_values(&self, plan: &AdminChange) -> Result<(), OpError> {
         let client = self.client;
         let changed = |what: &str| Err(self.stale(what));
@@ -192,6 +193,7 @@ impl Gate<'_> {
         Ok(())
     }
 
+    /// Refuses a task, such as an election, that would do something else if it were planned again now.
     async fn check_task(&self, task: &AdminTask) -> Result<(), OpError> {
         let request = match &task.action {
             // The log may grow meanwhile, which changes nothing about a reset.
@@ -250,7 +252,8 @@ async fn check_cleaner_space(context: &Context, client: &Client, plan: &AdminCha
     Err(OpError::refused(text).code(ErrorCode::NotEnoughSpace).hint(hint))
 }
 
-/// Returns the most that a volume lacks. It judges the running brokers of this cluster whose files it can read.
+/// Returns the most bytes that the log cleaner would lack on a volume of this host, if `partitions` had `delay_ms` as
+/// their `file.delete.delay.ms`. Only running brokers of this cluster whose files are readable count.
 fn missing_on_this_host(
     context: &Context,
     cluster_id: Option<&str>,

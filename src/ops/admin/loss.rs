@@ -100,7 +100,7 @@ pub(crate) struct ConfigChangeLoss {
     pub(crate) amount: AdminLoss,
     /// The deleted offset ranges, or `None` if they are unknown.
     pub(crate) ranges: Option<DeletedRanges>,
-    /// What each partition loses. Some can be known even if `ranges` is not.
+    /// The oldest records that each partition loses. Some can be known even if `ranges` is not.
     pub(crate) heads: Vec<DeletedHead>,
     /// Whether offsets were derived from a size.
     pub(crate) is_estimated: bool,
@@ -271,7 +271,8 @@ fn number(text: Option<&str>) -> Option<i64> {
     text?.trim().parse().ok()
 }
 
-/// Returns the most that `changes` delete. `values` is the topic's current config.
+/// Estimates the most that the config `changes` delete from a topic whose current config is `values`. It asks each
+/// leader how much of its log is beyond the new `retention.ms` or `retention.bytes`.
 pub(crate) async fn loss_of(
     client: &Client,
     metadata: &ClusterMetadata,
@@ -451,7 +452,8 @@ async fn by_producers(client: &Client, leader: i32, partitions: &[TopicPartition
     known.collect()
 }
 
-/// Unlike the list of producers, the last stable offset needs neither Kafka 2.8 nor the right to read the topic.
+/// Finds the oldest open transactions by last stable offsets that are below the high watermark. Unlike the list of
+/// producers, that needs neither Kafka 2.8 nor the right to read the topic.
 async fn by_stable_offsets(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
     // In the other order, records that arrive between the two requests would look like a transaction.
     let ends = client.known_offsets(leader, OffsetSpec::HighWatermark, partitions).await.unwrap_or_default();

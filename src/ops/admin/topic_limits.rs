@@ -35,7 +35,7 @@ struct LeaderExtent {
 
 type LeaderExtents = BTreeMap<TopicPartition, LeaderExtent>;
 
-/// Returns what the topic of `plan` keeps, if the plan changes a limit that applies to it.
+/// Estimates how much history a topic keeps before and after `plan`, if that changes one of its retention limits.
 pub(super) async fn retained(client: &Client, plan: &AdminChange) -> Option<Retained> {
     let AdminAction::TopicConfigs { topic, changes } = &plan.act else {
         return None;
@@ -110,7 +110,8 @@ async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition])
     Some(logs)
 }
 
-/// Returns the effect of a change that makes `topic` keep less, and the commits in it. Any other change gives `None`.
+/// For a change that makes `topic` keep less, returns when Kafka starts to delete and which groups lag. It also returns
+/// the groups' commits, so that the caller need not ask for them again. Any other change gives `None`.
 pub(super) async fn lower_limit(
     client: &Client,
     metadata: &ClusterMetadata,
@@ -152,7 +153,7 @@ pub(super) async fn lower_limit(
     Ok(Some((limit, commits)))
 }
 
-/// Leaves out the partitions whose offsets the leader does not report.
+/// Asks `leader` for the offsets, ages and sizes of `partitions`. Those without reported offsets are left out.
 async fn ask_leader(
     client: &Client,
     leader: i32,

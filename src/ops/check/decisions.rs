@@ -69,7 +69,8 @@ impl OpenDecisions {
     /// Records what a plan says about a partition.
     fn take(&mut self, log: PartitionPlan, now: &PartitionPlan, holders: &dyn Fn(&TopicPartition) -> Holders) {
         match &log.verdict {
-            // Leaving a log changes no segment, so equal files do not show whether that was applied.
+            // An `accepted` loss was decided by the operator. Unchanged files show that the decision was not applied,
+            // except for `Leave`, which changes no segment anyway.
             Verdict::Ask(ask) if ask.accepted && ask.decided != OnLoss::Leave && is_same(&log, now) => {
                 self.unapplied.push((log.dir_name, ask.clone()));
             }
@@ -91,10 +92,11 @@ impl OpenDecisions {
         }
     }
 
-    /// Completes the account of a listing with the records that the stored plans have counted.
+    /// Adds the record counts of the stored plans to `loss`, the list of losses that a quick check has found.
     pub(super) fn count_in(&self, loss: &mut LossAccount) {
         let mut listed = std::mem::replace(&mut loss.entries, self.loss.clone());
-        // A listing gives a cut no end, so a merge would keep it next to the counted one.
+        // A listing knows where a truncation starts, but not how much it deletes. Drop such an entry if a plan has
+        // counted the same truncation, or the merge would keep both.
         let counted: BTreeSet<_> =
             self.loss.iter().map(|entry| (&entry.partition, entry.cause, entry.first_offset)).collect();
         listed.retain(|entry| {
@@ -131,7 +133,8 @@ impl OpenDecisions {
     }
 }
 
-/// Returns each sole replica with a lost tail that a job has cut on the operator's decision, and accepts that in `loss`.
+/// Returns the partitions without another replica that an applied plan has truncated on the operator's decision, and
+/// marks those losses as accepted in `loss`. Returns `None` if the `scan` shows no log that has lost its end.
 pub(super) fn confirmed_cuts(host: &Host, scan: &RecoveryPlan, loss: &mut LossAccount) -> Option<BTreeSet<String>> {
     scan.partitions()
         .flat_map(|log| &log.findings)

@@ -103,7 +103,7 @@ pub(super) fn first_facts(host: &Host) -> CheckFacts {
     facts
 }
 
-/// A scan or a listing, with what stands in for the batches that it has not read.
+/// The partitions as they were read. If only names and sizes were read, `decisions` has what earlier plans found.
 #[derive(Clone, Copy)]
 pub(super) struct Scan<'a> {
     pub(super) plan: &'a Arc<RecoveryPlan>,
@@ -111,8 +111,9 @@ pub(super) struct Scan<'a> {
     pub(super) decisions: Option<&'a OpenDecisions>,
 }
 
-/// Adds a scan to `facts`, with the loss account and the comparisons with the cluster. Returns whether the groups'
-/// commits have yet to be compared.
+/// Adds to `facts` what follows from a scan: the records that a start would lose, the risks of this broker becoming
+/// leader, the missing records, and the volumes that would fill again. Returns whether the caller must still compare
+/// the consumer groups' commits with the log ends, by calling `add_commits`.
 pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>) -> bool {
     let context = books.context;
     let host = books.host;
@@ -213,7 +214,8 @@ fn problems_on_host(host: &Host, startup: &StartupFacts, plan: &RecoveryPlan) ->
     of_topics.map(|finding| Problem::of_finding(finding, None)).chain(causes).collect()
 }
 
-/// Adds what the series of failed startups shows to `stop` and to its problem.
+/// Notes in `stop` whether a supervisor is about to start the broker again. If a limit keeps killing Kafka's log
+/// recovery, it names that limit in `stop` and in the problem that reports the last stop.
 fn add_restart_series(host: &Host, stop: &mut LastStop, problems: &mut [Problem]) {
     let unit = host.candidate.unit.as_deref();
     let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);

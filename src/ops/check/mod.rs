@@ -47,7 +47,7 @@ pub(crate) use self::decisions::OpenDecisions;
 pub(crate) use self::gather::{rule_facts, version_check};
 pub(crate) use self::startup::{Bans, StartupChecker};
 
-/// Even a slow disk reads less than this before anyone has read the risk of an early start.
+/// A scan of fewer bytes ends so soon that `start_risk` does not report the risk of starting before its end.
 const LONG_SCAN_BYTES: u64 = 64 << 20;
 
 /// How much of the partitions the caller wants read.
@@ -103,8 +103,9 @@ pub(crate) trait CheckObserver: Observer {
         false
     }
 
-    /// Returns whether an operator acts on each partial result. A step that is certain before the scan then has its
-    /// outline too, and a stop waits for none: the caller uses [`outline_after_stop`] for that.
+    /// Returns whether an operator acts on each partial result, as in the dashboard. A step that is known before the
+    /// scan then comes with its outline. A step that stops the broker comes at once and without one: the caller gets
+    /// that from `outline_after_stop`.
     fn is_interactive(&self) -> bool {
         false
     }
@@ -127,7 +128,7 @@ pub(crate) struct CheckedHost {
     /// What stored plans found. They stand in for the batches if those are not read.
     pub(crate) decisions: Option<OpenDecisions>,
     pub(crate) probe: StartupProbe,
-    /// What the scan holds against a start.
+    /// The partitions whose damage forbids the start. A startup that begins anyway is judged by them.
     pub(crate) bans: Option<Bans>,
 }
 
@@ -206,7 +207,7 @@ impl CheckedHost {
             keeps_unknown_files: observer.keeps_unknown_files(),
             startup_bytes,
         });
-        // The gate refuses every trial plan while a restart is coming.
+        // No trial plan passes its checks while a restart is coming, so the route is planned as if after the stop.
         let stopped = (must_stop && request.is_some()).then(|| host.as_stopped());
         let mut advisor = Advisor::new(host.context(), stopped.as_ref().unwrap_or(host), scan, observer);
         let mut proposal = advisor.first_step(&self.report, request);
@@ -243,7 +244,7 @@ pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObse
     let reading = depth.reading(host);
     let is_scan = reading != Reading::Structure;
     let (mut facts, mut checked, plan) = std::thread::scope(|scope| {
-        // The host remembers the volumes. They are read here because the rules use only one core.
+        // The rules use only one core, so a second thread reads the volumes' usage, which `host` caches for later.
         if host.broker_state.is_down() {
             let _ = std::thread::Builder::new().spawn_scoped(scope, || pressures(context, host));
         }
@@ -317,8 +318,8 @@ pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObse
     Ok(checked)
 }
 
-/// Returns the facts of a listing again, with the answer of the other brokers. They are asked only if nothing but a
-/// loss forbids the start, because the leaders may make up for it.
+/// Gathers the facts of a quick check again, this time asking the other brokers. Returns `None` unless the broker is
+/// stopped and its worst problem is a data loss, because then the leaders may have the lost records.
 fn with_answer_of_peers(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) -> Option<CheckFacts> {
     let worst = || judge(unasked, None).problems.iter().map(StartupImpact::of).min();
     if !host.broker_state.is_down() || host.has_cluster_answer() || worst() != Some(StartupImpact::DataLoss) {

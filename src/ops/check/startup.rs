@@ -47,7 +47,8 @@ const JOIN_MS: i64 = 30_000;
 /// How many bans are remembered. One is reason enough to stop a startup.
 const MAX_BANS: usize = 64;
 
-/// Judges a startup by what the preflight rules find now, and by what only a check of the stopped broker could find.
+/// Returns the reasons to stop a startup: the fatal problems that the preflight rules find now, and the bans that still
+/// apply. The stored bans come first, and `bans` is used if there are none.
 pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Bans>) -> StartupCheck {
     // Kafka deletes and renames files while they are read.
     let fatal =
@@ -138,7 +139,7 @@ fn check_once(context: &Context, candidate: BrokerCandidate, bans: Option<&Bans>
     Some(check_startup(&host, &check_rules(&host).problems, bans))
 }
 
-/// What the last scan of the stopped broker held against a start.
+/// The partitions in which the last scan of the stopped broker found damage that forbids a start.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Bans {
     /// The last job before the scan. A later one may have repaired or accepted any loss.
@@ -152,6 +153,7 @@ struct Ban {
     dir: PathBuf,
     file: Option<String>,
     reason: String,
+    /// The result of `read_stamp` at the scan. The ban ends when that changes.
     stamp: Option<u32>,
     /// A leader that did not answer then lifts the ban if it has the records before this offset.
     copy_until: Option<Offset>,
@@ -204,7 +206,8 @@ impl Bans {
         bans.filter(|ban| is_current && ban.stamp.is_some() && ban.stamp == ban.read_stamp(host)).collect()
     }
 
-    /// Adds the cuts that are still ahead to the facts of a starting broker, whose listing has their damage as unread.
+    /// Adds to `facts` the truncations that the starting broker has yet to make, with their losses from the last scan.
+    /// The `listing` reads no batch, so it cannot count those losses itself.
     pub(super) fn add_cuts(&self, host: &Host, facts: &mut CheckFacts, listing: &RecoveryPlan) {
         for ban in self.unchanged(host) {
             let Some((finding, lost)) = &ban.cut else {
@@ -223,6 +226,7 @@ impl Bans {
         }
     }
 
+    /// Returns the hazard of a ban whose files are unchanged, unless the leader has the records of every such ban.
     fn remaining(&self, host: &Host) -> Option<Hazard> {
         let unchanged = self.unchanged(host);
         unchanged.first()?;

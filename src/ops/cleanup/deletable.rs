@@ -33,18 +33,20 @@ use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition};
 /// The clock is trusted if it is at most this far from the broker's last write.
 const CLOCK_TRUSTED_MS: u64 = 3_600_000;
 
-/// The list has the unexpired active segments of a topic that is not named if they have this many bytes together.
+/// A topic's unexpired active segments are offered without being asked for if together they have this many bytes.
 const MIN_LISTED_ACTIVE: u64 = 1 << 20;
 
 /// The prefix of the offset-syncs topics.
 const SYNCS_PREFIX: &str = "mm2-offset-syncs.";
 
-/// The question which segments can be deleted.
+/// The input of a search for deletable segments.
 pub(super) struct SegmentQuery<'a> {
     pub(super) request: &'a CleanupRequest,
     /// The log dirs on the volume to be freed.
     pub(super) on: &'a [PathBuf],
+    /// Whether batches may be read, and not only names and sizes.
     pub(super) may_read: bool,
+    /// Whether the log end offsets are read now or by the caller.
     pub(super) ends: EndNeed,
 }
 
@@ -91,7 +93,8 @@ impl SegmentQuery<'_> {
         for log in &mut deletable.logs {
             let topic = log.topic_partition.topic.as_str();
             if named.contains(topic) || image.is_some_and(|image| image.topic(topic).is_some()) {
-                // Where the other replicas are unknown, the planner offers only this many segments.
+                // Offer all segments of this topic. If the other replicas of a partition are unknown, the planner
+                // offers only its `presumed_past` oldest segments.
                 log.presumed_past = log.segments.len();
             }
         }
@@ -108,7 +111,8 @@ impl SegmentQuery<'_> {
         Ok((read, deletable))
     }
 
-    /// Returns the topics that only the operator can choose, with the bytes that each would free.
+    /// Returns the topics whose cleanup policy or replicas are unknown, with the bytes that each would free. Their
+    /// records are deleted only if the operator names the topic.
     fn unknown_topics(&self, context: &Context, host: &Host, logs: &[RetainedLog]) -> BTreeMap<String, u64> {
         let topics = host.topics();
         let replicas = host.replicas();
@@ -117,7 +121,8 @@ impl SegmentQuery<'_> {
         for retained @ RetainedLog { facts, limits, .. } in logs {
             let topic = &facts.topic_partition.topic;
             let has_no_policy = limits.evidence.policy == PolicyEvidence::Unknown;
-            // A name overrules neither a sign of compaction nor a mistake in the settings.
+            // Naming a topic without a known policy is not enough if it was compacted before, if the metadata is
+            // undamaged, or if the topic has settings that gave no policy.
             let has_settings = || {
                 topics.named.contains_key(topic)
                     || topics.image.as_ref().is_some_and(|image| image.topic(topic).is_some())
@@ -151,7 +156,8 @@ pub(super) struct Deletable {
     pub(super) unnamed: BTreeMap<String, u64>,
 }
 
-/// Returns the logs whose oldest segments may be deleted.
+/// Returns the deletable segments of each partition on the volume, with notes on what was left out. A request by
+/// retention gets the expired segments, and any other one also gets those with valid records.
 fn deletable_logs(
     context: &Context,
     host: &Host,
@@ -311,8 +317,8 @@ impl<'a> Selection<'a> {
             self.left_out.insert(topic(log));
         }
         let mut found = found?;
-        // `presumed_past` stays 0, because no requested size bounds what a wrong clock would delete here. Segments that
-        // may not have expired are then deleted only if the metadata shows their other replicas.
+        // Unlike `oldest`, this leaves `presumed_past` at 0, so a segment that may not have expired is deleted only if
+        // the metadata shows its other replicas. No requested size limits what a wrong clock would delete here.
         self.distrust_clock(log, &mut found);
         Some(found)
     }

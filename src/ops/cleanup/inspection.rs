@@ -47,9 +47,9 @@ pub(crate) struct CleanupInspection {
     pub(super) files: CleanupFiles,
     /// The partitions whose deletable segments are in tiered storage.
     pub(super) uploaded: BTreeSet<TopicPartition>,
-    /// The remedies of the first volume.
+    /// The ways to free the first volume other than stale files and segments, such as moves and compactions.
     pub(super) others: VolumeRemedies,
-    /// The volumes of a request for an amount.
+    /// Each volume to free, with its amount and its remedies. It is empty unless the request is for a number of bytes.
     pub(crate) parts: Vec<VolumePart>,
     pub(super) choices: Choices,
     pub(super) groups: GroupCommits,
@@ -67,7 +67,7 @@ pub(crate) struct CleanupInspection {
     pub(crate) findings: Vec<(Option<PathBuf>, Finding)>,
     /// The partitions whose retention could be shortened. It is empty if the request deletes no segments.
     pub(super) logs: Vec<RetainedLog>,
-    /// The other partitions.
+    /// The partitions that are not in `logs`: their settings are unknown, or their dir is on another volume.
     pub(super) unlisted: Vec<RetainedLog>,
     pub(super) disk: CachedStorage,
     /// Whether the broker keeps serving the volume, so that only files that are not Kafka's can be selected.
@@ -219,7 +219,8 @@ impl CleanupInspection {
         Ok((read, DiskReading { inventory, logs: from_files }))
     }
 
-    /// Makes the selection, and reads the commits and the timestamps that it depends on.
+    /// Selects what to free. If that deletes valid records, it reads the consumer groups' commits and the segments'
+    /// timestamps, which decide the order of deletion, and selects again.
     fn choose(&mut self, context: &Context, host: &Host, choices: &Choices) -> Result<(), OpError> {
         self.selection = self.select(choices)?;
         if host.skips_batches() {
@@ -317,7 +318,8 @@ impl CleanupInspection {
         logs.filter_map(|log| log.facts.segments.last()).map(|segment| segment.freed).sum()
     }
 
-    /// Returns the catch-up in `log_dirs` that is too high until the leaders have removed their deleted segments.
+    /// Returns the bytes that the followers in `log_dirs` seem to need from their leaders, where that is too high
+    /// because the leader's size still includes segments that it is about to remove.
     pub(crate) fn doubtful_catch_up(&self, log_dirs: &[PathBuf]) -> Option<DoubtfulCatchUp> {
         // The first segment of a compacted log can stay empty for good.
         let logs = self.logs.iter().filter(|log| can_shorten(log, log_dirs));
@@ -376,7 +378,8 @@ impl CleanupInspection {
         }
     }
 
-    /// Reads timestamps in the order in which valid records are deleted, until they cover `missing` bytes beyond `lossless`.
+    /// Reads segment timestamps in the order in which valid records are deleted, until those segments free `missing`
+    /// bytes more than the `lossless` selection. The heap holds the next segment of each log that `may_lose` records.
     fn read_ages_beyond(&mut self, lossless: &Selection, mut missing: u64, may_lose: impl Fn(&FreeableLog) -> bool) {
         if missing == 0 {
             return;
@@ -559,7 +562,8 @@ fn unknown_row(row: &RowName) -> OpError {
         .hint("To see the whole list, replace --select with --free SIZE --verbose.")
 }
 
-/// Checks whether the selection can be made without the ends. They matter for a named active segment, and for a mirror.
+/// Checks whether the selection can be made before the log end offsets are read. A named active segment needs them, and
+/// so does a MirrorMaker 2 flow.
 fn can_select_without_ends(host: &Host, request: &CleanupRequest) -> bool {
     let choices = &request.choices;
     matches!(request.goal, CleanupGoal::Free(_) | CleanupGoal::PastRetention(_))

@@ -39,12 +39,12 @@ use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::text::{bytes, plural};
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
-/// The bytes that may be read without a gain: in one partition, and on a volume.
+/// The most bytes whose keys are read without finding enough to remove: in one partition, and on a volume.
 const MAX_IN_VAIN_PER_LOG: u64 = 1 << 30;
 const MAX_IN_VAIN: u64 = 8 << 30;
 /// The bytes that are read for a list from which no compaction is selected.
 const MAX_READ_FOR_LIST: u64 = 1 << 30;
-/// Kafka's cleaner does the rest once it has this much room, while the broker already serves.
+/// A compaction frees at most this many bytes beyond what the volume lacks. Kafka's cleaner does the rest later.
 const MAX_HEADROOM: u64 = 4 << 30;
 /// A partition with no more bytes than a block cannot get smaller.
 const MIN_BYTES: u64 = 4096;
@@ -191,6 +191,7 @@ impl RemedyFinder<'_> {
         for (on_disk, log) in partitions {
             let name = on_disk.partition.to_string();
             let is_named = choices.rows.contains(&RowName::Compact(name.clone()));
+            // An interrupted compaction has left records in the state dir. Naming the partition finishes that job.
             if on_disk.is_guarded() {
                 found.remedies.extend(
                     is_named.then(|| self.compaction_remedy(&on_disk, Compaction::unchanged(compaction_limits(log)))),
@@ -251,7 +252,8 @@ impl RemedyFinder<'_> {
             let freed = compaction.freed();
             let is_partial = compaction.is_partial;
             let remedy = self.compaction_remedy(on_disk, compaction);
-            // The further it reads, the fewer records stay in the first segment.
+            // The compaction frees enough, but lacks the space to run. Read further: more keys leave fewer records in
+            // the first segment, whose copy then needs less space.
             if remedy.lacks() > 0 && is_partial && freed >= goal.bytes {
                 goal.bytes = freed.saturating_mul(2);
                 continue;
@@ -327,6 +329,7 @@ impl RemedyFinder<'_> {
         })
     }
 
+    /// Returns the row of a compaction, with the bytes that it lacks if neither its volume nor the state dir has room.
     fn compaction_remedy(&self, on_disk: &PartitionOnDisk<'_>, compaction: Compaction) -> Remedy {
         let need = CompactionNeed::of(&compaction.rewrites);
         let free = VolumeSpace::of(on_disk.log_dir).map_or(0, |space| space.free);
@@ -397,7 +400,7 @@ pub(super) fn plan_moves<'a>(
     Ok(Some(make_relocations(host.disk(), first, others)?.plan))
 }
 
-/// What the rows of compactions are for.
+/// How much the caller wants compactions to free, which decides how many keys are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum KeyReading {
     /// The amount and the rows of the request.
@@ -411,14 +414,15 @@ pub(crate) enum KeyReading {
 /// How much compactions should free on a volume, after its stale files and its expired segments.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct CompactionGoal {
-    /// Any partition is read for these bytes.
+    /// Until compactions free this many bytes, the keys of even a small partition are read.
     needed: u64,
-    /// Only a partition that is worth a step is read for these, which include the needed ones.
+    /// From `needed` up to this many bytes, only the partitions of at least `least_step` bytes are read.
     wanted: u64,
+    /// The fewest bytes that are worth a cleanup: a fixed fraction of the volume.
     least_step: u64,
     /// No key is read if the compacted partitions together have fewer bytes.
     least_total: u64,
-    /// Whether the rows are only listed.
+    /// Whether compactions are only shown, because the request does not allow selecting them.
     is_for_list: bool,
 }
 

@@ -202,10 +202,10 @@ fn deleted_dirs(host: &Host, log_dir: &Path) -> Vec<(u64, Timestamp)> {
     .collect()
 }
 
-/// Completes the `logs` of the compacted topics that are worth a step on a volume, and returns their tombstones by
-/// partition dir. A cleanup has not read their timestamps and open transactions, which limit the cleaner.
+/// Reads the timestamps and open transactions of the large compacted topics on a volume into `logs`, because they limit
+/// what the log cleaner can remove. Returns the tombstones of those topics by partition dir.
 ///
-/// `status` takes these samples too. Its next step would otherwise delete records where a compaction is enough.
+/// This runs for `status` too, which would otherwise propose to delete records where a compaction is enough.
 fn read_compacted(
     context: &Context,
     host: &Host,
@@ -229,7 +229,7 @@ fn read_compacted(
 
     for log in logs.iter_mut() {
         if let Some(facts) = complete.remove(&dir_of(&log.facts)) {
-            // The brokers were asked for these two.
+            // Keep these two offsets: the brokers have reported them, so they are newer than those in the files.
             let LogFacts { high_watermark, log_start_offset, .. } = log.facts;
             log.facts = LogFacts { log_start_offset, high_watermark, ..facts };
         }
@@ -241,7 +241,7 @@ fn read_compacted(
     Ok(large.filter_map(|log| Some((dir_of(&log.facts), tombstones(host, log, context.now)?))).collect())
 }
 
-/// Returns `None` for a log whose cleaned part was not sampled.
+/// Reads the tombstones of a compacted log. Returns `None` if the size of its compacted records was not sampled.
 fn tombstones(host: &Host, log: &RetainedLog, now: Timestamp) -> Option<Tombstones> {
     let dirty = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part()?;
     let search =

@@ -37,7 +37,7 @@ use crate::terms::{CommandLine, Order as _, Timestamp, TopicPartition};
 
 /// From this usage on, in percent, a start needs care even if nothing grew before the stop.
 const ALMOST_FULL: u64 = 99;
-/// A cleanup belongs to the current flood for a day, as the topic's growth does.
+/// A cleanup counts as recent for this many ms, which is one day.
 const RECENT_MS: i64 = 86_400_000;
 
 /// The keys of at most this many bytes are read on a volume. The other partitions are judged by their cleaned part.
@@ -125,7 +125,8 @@ pub(super) fn unknown_catch_up(host: &Host, facts: &StartupFacts, needs: &[Space
 
 /// Returns a warning if a volume is `missing` bytes short. `program` is `krescue` with its global options.
 ///
-/// After a cleanup that `is_for_amount`, it names the check: only a trial can show that another amount frees more.
+/// The advice is a cleanup of the missing bytes. If the last cleanup already asked for an amount (`is_for_amount`), the
+/// advice is `preflight`, which finds out whether more can be freed.
 pub(crate) fn still_missing(
     lead: &str,
     (need, missing): (&SpaceNeed, u64),
@@ -184,7 +185,7 @@ pub(super) fn budget_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir
 /// Returns a warning for each volume of a stopped broker that the producers would fill again soon after the start.
 pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pressure]) -> Vec<Problem> {
     let is_almost_full = |volume: &Pressure| volume.space.used_percent() >= ALMOST_FULL;
-    // Retention keeps up with the writes to the other volumes.
+    // Only a volume that was growing or is almost full can fill again soon.
     let filling = volumes
         .iter()
         .filter(|volume| host.broker_state.is_down() && (volume.fastest().is_some() || is_almost_full(volume)));
@@ -246,7 +247,7 @@ pub(crate) fn cleaned_up_topics(context: &Context, host: &Host) -> BTreeSet<Stri
 /// A volume that lacks the room for the cleaner's copies.
 pub(crate) struct CleanerShortage {
     pub(crate) need: CleanerNeed,
-    /// A volume that is too full for the startup has a problem of its own.
+    /// It is `None` if the volume is too full even for the startup, which is reported as a problem of its own.
     pub(crate) warning: Option<Problem>,
 }
 

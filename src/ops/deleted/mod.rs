@@ -33,7 +33,7 @@ use crate::present::offline::request::Request;
 use crate::present::text::topic_list;
 use crate::terms::{CommandLine, Offset, TopicPartition, Uuid, shell};
 
-/// A limit that is older than this, in ms, is the topic's routine.
+/// A retention limit counts as just lowered for this many ms.
 const NEW_LIMIT_MS: i64 = 3_600_000;
 
 /// Reports the removed segments and the deleted topics of a running or stopped broker.
@@ -78,7 +78,8 @@ fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage
     })
 }
 
-/// Finds the deleted topics with records that are not saved. A replica that has moved leaves a `-delete` dir too.
+/// Finds the deleted topics whose records are still on disk, in a `-delete` dir without a current save or in a dir that
+/// Kafka has not renamed to `-delete`. A moved replica leaves a `-delete` dir too, so the topic must be gone.
 pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Option<DeletedTopics> {
     let disk = host.disk();
     let mut deleted = Vec::new();
@@ -143,6 +144,7 @@ fn command_for(context: &Context, topics: &BTreeSet<String>) -> String {
     save_command(context, only.map(String::as_str))
 }
 
+/// Returns the best save that has all of `segments`, and whether its copies are current or outdated.
 fn copies(context: &Context, segments: &[DeletedSegment]) -> QuarantinedCopies {
     let saves = context.state_path().map_or_default(Save::list);
     let state = |save: &Save| segments.iter().map(|segment| save.is_current(segment)).min().flatten();
@@ -172,8 +174,8 @@ pub(crate) fn ends_deleted_topic(context: &Context, host: &Host, request: &Reque
 
 /// Reports the topics that lose records because their retention was just lowered.
 ///
-/// It takes a lower limit in the metadata log, and a segment that was written before it and that only the old limit
-/// keeps. That segment is either `.deleted` and unsaved, or waits for Kafka's next retention check.
+/// The evidence is a lower limit in the metadata log, and a segment written before it that only the old limit keeps.
+/// That segment is either renamed to `.deleted` and not saved, or waits for Kafka's next retention check.
 fn diagnose_lowered_retention(context: &Context, host: &Host, image: &MetadataImage) -> Option<Diagnosis> {
     let topics = host.current_topics();
     let now = context.current_time();
@@ -242,7 +244,8 @@ fn is_own_change(context: &Context, topic: &str) -> bool {
         })
 }
 
-/// Names the newest save of each missing range, unless another replica is in sync. Also returns the saved partitions.
+/// Returns a warning with the `cp` commands that bring a stopped broker's missing segments back from a save, and the
+/// names of those partitions. A partition with another in-sync replica is left out.
 ///
 /// `problems` are those of the rules, which show whether the only voter lacks a part of its metadata log.
 pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -> Option<(Problem, BTreeSet<String>)> {

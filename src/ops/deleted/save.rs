@@ -89,7 +89,7 @@ pub(crate) fn save(
         to_copy.clear();
     }
     if !to_copy.is_empty() {
-        // The copy matters more than its record, which is written again at the end.
+        // Record the save in the state dir before the long copy. A failure is ignored, as `finish` records it again.
         let _ = save.record(state_dir);
         on_copy(needed);
     }

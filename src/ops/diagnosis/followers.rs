@@ -86,8 +86,8 @@ pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     found.map(|(id, exits)| FollowerCause { follower: Some(id), diagnosis: replication::flapping(id, exits) }).collect()
 }
 
-/// Returns a lost quorum, or a flapping follower of `report`. A sample shows neither, so this needs a running broker of
-/// the same cluster on this host.
+/// Returns a cause that the replicas' `report` cannot show: a lost controller quorum, or a flapping follower. It reads
+/// the logs of this host's broker, which must be running and in the same cluster.
 pub(crate) fn cause_in_sample(context: &Context, report: &ReplicaReport) -> Option<Diagnosis> {
     report.node_id?;
     let candidate = find_candidates(context).and_then(only_candidate).ok()?;
@@ -143,6 +143,7 @@ pub(super) fn behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     found.collect()
 }
 
+/// Returns the failing fetches and the ISR exits that a server log shows by itself, without the broker's metadata.
 pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
     let is_ongoing = |fetches: &FailedFetches| fetches.times.is_ongoing(log.now(), FailedFetches::MAX_SILENCE_MS);
     let fetches = log.failed_fetches.iter().filter(|(_, fetches)| is_ongoing(fetches));
@@ -177,7 +178,8 @@ pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Opti
     })
 }
 
-/// Returns a replication throttle that keeps a follower from catching up.
+/// Reports a replication throttle that keeps a follower from catching up. The metadata shows which out-of-sync replicas
+/// are throttled, and a sample of the cluster measures the delay. Without a sample, it is only a suspicion.
 pub(super) fn throttle_holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
     let image = facts.image.as_ref()?;
     let node = facts.host.node_id()?;
@@ -241,7 +243,8 @@ fn throttle_in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str
     })
 }
 
-/// Kafka's tool refuses to delete a key that is not set, so the command covers the topics that have the same keys.
+/// Returns the command that removes the throttled-replica lists from the topics of `rows`. Kafka's tool refuses to
+/// delete a key that is not set, so it covers only the topics that have the same keys as the first.
 fn remove_command(report: &ReplicaReport, rows: &[&ReplicaRow], connection: &str) -> Option<String> {
     let keys_of = |topic: &str| {
         let (leaders, followers) = report.sample.configs.throttled.get(topic)?;

@@ -43,9 +43,10 @@ const HANGING: &str = "hanging_transaction";
 const BUSY_MS: u64 = 10_000;
 /// For this many ms after a startup, the groups of all brokers are compared with a sole replica.
 const AFTER_STARTUP_MS: i64 = 3_600_000;
-/// Each group costs one request.
+/// The most consumer groups that are checked. Each costs one request.
 const MAX_GROUPS: usize = 1000;
 
+/// The partitions and the `-stray` dirs in the broker's log dirs.
 #[derive(Default)]
 pub(super) struct PartitionDirs {
     pub(super) partitions: BTreeSet<TopicPartition>,
@@ -53,7 +54,7 @@ pub(super) struct PartitionDirs {
 }
 
 impl PartitionDirs {
-    /// Leaves out a log dir that cannot be listed. The state of that dir allows no all-clear.
+    /// Lists the log dirs. One that cannot be listed is left out: its own state already rules out HEALTHY.
     pub(super) fn list(host: &Host) -> Self {
         let names_in = |dir: &Path| -> Vec<String> {
             let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
@@ -102,6 +103,7 @@ impl From<ClientError> for Doubt {
     }
 }
 
+/// Looks for each fault that the top of this file names, and notes whether the cluster answered every question.
 pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
     let mut doubts = Vec::new();
     let hanging = ask(facts, STATE_TOPIC, &mut doubts, hanging_transactions);
@@ -280,12 +282,13 @@ fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option
     })
 }
 
-/// Returns the diagnosis with a `step` that the cluster was asked about in place of its advice.
+/// Replaces the advice of `found` with the text and the command of `step`.
 fn with_step(found: Diagnosis, step: &NextStep) -> Diagnosis {
     Diagnosis { advice: step.text().unwrap_or_default(), command: step.plan_command().cloned(), ..found }
 }
 
-/// Checks whether a log of this host may have lost its end for good.
+/// Checks whether a log may have lost its end: the broker has just started and has a partition without another replica,
+/// or a plan of this host has recently truncated a log.
 fn may_have_lost(facts: &RunningFacts<'_>) -> bool {
     let has_just_started = facts.started_at.is_some_and(|at| facts.now.0 - at.0 < AFTER_STARTUP_MS);
     has_just_started && facts.own_partitions().any(|(_, _, state)| state.replicas.len() == 1)
@@ -338,7 +341,8 @@ fn describe_stale(stale: &[String]) -> Option<Diagnosis> {
     Some(Diagnosis::new("producer_epoch_lost", Harm::Risk, reason, step))
 }
 
-/// Compares the groups that broker `id` coordinates, so that all hosts together ask once about each group.
+/// Returns the commits that are beyond a truncation. It checks the groups that broker `id` coordinates, so that all
+/// hosts together ask once about each group.
 ///
 /// If a log of this host may have lost its end, the other groups' commits in this host's partitions are compared too.
 async fn commits_beyond_cut(

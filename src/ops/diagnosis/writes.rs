@@ -63,7 +63,7 @@ pub(super) fn old_indexes(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     old_indexes_of(facts.context, &Vec::from_iter(failing.map(|(partition, _)| partition)))
 }
 
-/// Every write fails until the segment rolls, so a change of the log after the last error ends the fault.
+/// Checks whether writes to `partition` still fail. All do until the segment rolls, so a later write ends the fault.
 fn still_fails(facts: &RunningFacts<'_>, partition: &TopicPartition, times: &Recurrence) -> bool {
     let name = partition.to_string();
     let Some(written) = facts.host.log_dirs.iter().find_map(|dir| last_write(&dir.join(&name))) else {
@@ -113,17 +113,20 @@ pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
     Some(Refusals::count(own, image, configured_min_isr(host)))
 }
 
+/// Returns why the ISR is too small: a replica is down, one lags, or the partition has too few replicas.
 fn shortfall(facts: &RunningFacts<'_>, state: &PartitionImage) -> Shortfall {
     let missing = || state.replicas.iter().copied().filter(|id| !state.isr.contains(id));
     let down = missing().find(|id| facts.is_down(*id)).map(Shortfall::Down);
     down.or_else(|| missing().next().map(Shortfall::Behind)).unwrap_or(Shortfall::Replicas(state.replicas.len()))
 }
 
+/// Returns the command that sets `min.insync.replicas` to `min_isr` for the topic of the first of `partitions`.
 fn lower(connection: &str, partitions: &[&TopicPartition], min_isr: usize) -> String {
     let topic: Vec<_> = partitions.iter().take(1).map(|partition| partition.topic.as_str()).collect();
     alter_topics(connection, &topic, &format!("--add-config min.insync.replicas={min_isr}"))
 }
 
+/// Returns the failed or refused writes that a server log shows by itself, without the broker's metadata.
 pub(super) fn in_log(context: &Context, log: &Symptoms) -> Option<Diagnosis> {
     old_indexes_of(context, &Vec::from_iter(log.failed_appends.keys())).or_else(|| refused_in_log(context, log))
 }

@@ -301,7 +301,8 @@ async fn send(
     }
 }
 
-/// Removes from `loss` the partitions whose election was refused or not sent.
+/// Puts each planned leader first in its assignment, sends the elections, and waits for the new leaders. It removes
+/// from `loss` the partitions whose election was refused or not sent.
 async fn elect(
     client: &Client,
     elections: &[Election],

@@ -119,7 +119,8 @@ async fn epoch_ends(
     ends
 }
 
-/// Compares a commit with its partition's log. `epoch_end` is where the commit's epoch ends in that log.
+/// Sets `row.cut` if the commit is proved to be beyond a truncation, or `row.suspected_cut` if only its leader epoch
+/// suggests that. `epoch_end` is where that epoch ends in `log`, and `is_sole` means that there is no other replica.
 ///
 /// Only a plan or the log end proves a cut. Some clients, such as Sarama, commit every offset with the epoch that they
 /// found in the stored commit, so a healthy group can be far beyond the end of its epoch.
@@ -130,7 +131,8 @@ fn judge(row: &mut GroupRow, log: &FollowerLog, is_sole: bool, epoch_end: Option
     let was_cut_at = |cut| is_sole || cut == log.log_end || epochs.iter().any(|epoch| epoch.start_offset == cut);
     let of_plan = saved.judge(row, log.log_end, was_cut_at);
     let suspected = epoch_end.filter(|end| *end < committed.min(log.log_end));
-    // The epoch locates a proved cut if no other leader has written since, unless it may be from an earlier reset.
+    // The end of the commit's epoch is the cut only if the log's newest epoch starts there, and if no earlier reset
+    // from this host may have set the commit's epoch.
     let is_located = |at| epochs.last().is_some_and(|epoch| epoch.start_offset == at) && saved.reset_of(row).is_none();
     let proved = match (of_plan, suspected) {
         (Some(SavedCut::Before(cut)), _) => Some((cut, CutSource::Plan)),
@@ -248,14 +250,15 @@ impl SavedCuts {
         self.resets.iter().find(|reset| reset.group == row.group && reset.partition == row.partition)
     }
 
-    /// Judges a commit in a log that now ends at `end`.
+    /// Returns the recorded loss that a commit is or may be beyond, in a log that now ends at `end`. A loss no longer
+    /// counts once this host has reset the commit after it.
     ///
     /// One replica's loss cuts nothing if another replica had the records, so it counts only if the cluster's log
     /// `was_cut_at` that offset.
     fn judge(&self, row: &GroupRow, end: Offset, was_cut_at: impl Fn(Offset) -> bool) -> Option<SavedCut> {
         let committed = row.commit.offset;
         let reset = self.reset_of(row);
-        // A group may have read a replica that diverged before the leader's end, but not past that replica's own.
+        // With several losses, one whose range includes the commit is preferred to one that ends before it.
         let answers = self.losses.get(&row.partition)?.iter().filter_map(|(at, entry)| {
             let cut = entry.first_offset.filter(|cut| *cut < committed && *cut <= end)?;
             let is_settled = reset.is_some_and(|reset| reset.at >= *at);

@@ -1,6 +1,6 @@
 //! Works out the `StepCost` of a step of a route: the records and files that it deletes, and whether it has a backup.
 //!
-//! A route is the list of steps back to a broker that serves, and its outline is the preview that the operator
+//! A *route* is the list of steps back to a broker that serves. Its *outline* is the preview that the operator
 //! confirms. The outline shows each cost, and each real plan is later compared with the confirmed cost.
 //!
 //! A limit is a new retention setting, which deletes records from all partitions of its topic. Kafka deletes whole
@@ -109,7 +109,8 @@ pub(super) fn of_acceptance(account: &LossAccount) -> StepCost {
     StepCost { class: Class::C, claim: LossClaim::Risk(Class::C), needs_phrase: true, loss, ..StepCost::default() }
 }
 
-/// What a limit deletes from one partition. Each range is from `start` to an exclusive offset.
+/// What a limit deletes from one partition: the records from `start` up to the estimate `likely`, or up to the upper
+/// bound `at_most`. Both are exclusive. `end` is the log end offset at the time of the count.
 struct PartitionDeletion {
     start: Offset,
     likely: Offset,
@@ -134,7 +135,8 @@ impl LocalLog {
     /// Counts the deleted records in this host's files. `leader` is what this broker reports as the partition's leader,
     /// or `None` if no leader has answered.
     fn deletion(&self, leader: Option<&LeaderRange>, max_bytes: Option<u64>) -> Option<PartitionDeletion> {
-        // The end must be as old as the sizes, or the records in between would not count as written since.
+        // Prefer the log end from the files, which was read with the sizes. `recount_limits` counts later records as
+        // new.
         let end = self.end.or(leader.map(|leader| leader.log.end))?;
         let bytes: u64 = self.segments.iter().map(|segment| segment.bytes).sum();
         let over = max_bytes.map_or(0, |max| bytes.saturating_sub(max));

@@ -49,7 +49,7 @@ use crate::route::next_step::{CleanupObstacle, NextStep, RestartCause, StepKind}
 use crate::route::{self, Cleanups, ClusterChange, ClusterState, FilesQuestion, RouteStep, ShortVolume, VolumeCleanup};
 use crate::terms::{CommandLine, Order};
 
-/// The inspection behind the cleanups of a route.
+/// What can be freed on the volumes that lack space. It is read once, and the route chooses its cleanups from it.
 pub(super) struct ReadCleanups {
     inspection: CleanupInspection,
     volumes: Vec<ShortVolume>,
@@ -135,7 +135,7 @@ impl Advisor<'_> {
         CleanupInspection::read(&self.context, host, &amount_request(host, dir, 0, choices))
     }
 
-    /// Runs `prepare` on the host that the `cleanups` were read from.
+    /// Runs `prepare` with the host that `cleanups` were read from, which for a running broker has its topic settings.
     pub(super) fn for_cleanups(
         &mut self,
         cleanups: Option<&ReadCleanups>,
@@ -228,7 +228,8 @@ impl Advisor<'_> {
         Ok(proposal)
     }
 
-    /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
+    /// Returns the step that asks the operator about files that are not Kafka's. Only the operator knows whether they
+    /// are still needed, so a script gets no command to run.
     pub(super) fn ask_about_files(&self, question: &FilesQuestion) -> NextStep {
         let FilesQuestion { dir, needed, files, mut choices } = question.clone();
         let files = Box::new(files);
@@ -284,7 +285,7 @@ impl Advisor<'_> {
         Some(step.propose(&action, Some(FindingCode::NoInodes.name())))
     }
 
-    /// Returns the cleanup that finishes the interrupted compaction of which `guard` reports.
+    /// Returns the cleanup that finishes an interrupted compaction. `guard` is the problem that reports it.
     pub(super) fn finish_compaction(&self, guard: &Problem) -> Option<RepairCandidate> {
         let name = guard.partition.clone()?;
         let action = format!("finish the interrupted compaction of {name}");
@@ -316,7 +317,9 @@ impl Advisor<'_> {
         self.naming_this_broker(proposal.unwrap_or_else(choice))
     }
 
-    /// Makes the plan of a remedy. `list` has the other remedies of its volume, if the broker serves that.
+    /// Returns the step that applies a remedy on the running cluster. If its trial fails, the step says to wait for
+    /// space that is already being freed, or shows the refusal. `list` has all remedies of the volume, if the broker
+    /// serves it.
     pub(super) fn prepare_change(
         &mut self,
         change: &ClusterChange,
@@ -355,7 +358,8 @@ impl Advisor<'_> {
         Ok(lasting_step(&self.context, &action, request, code).into())
     }
 
-    /// Only the operator knows whether an unrecognized file or a backup is still needed, so that step has no command.
+    /// Returns the step that deletes files which are not Kafka's from a served volume. For an unrecognized file or a
+    /// backup it only asks, because only the operator knows whether that is still needed.
     fn prepare_deletion(&mut self, files: &Remedy, list: &RemedyList, action: String) -> PreparedStep {
         let dir = list.dir.clone();
         let amount = list.target;
@@ -437,6 +441,7 @@ impl Advisor<'_> {
         unmet
     }
 
+    /// Keeps the preview of a plan for the running cluster, if the caller wants an outline of all steps.
     fn note_admin(&mut self, plan: &AdminPlan, request: &AdminRequest, is_lasting: bool) {
         self.preview = self.is_outlining.then(|| TrialPreview::of_admin(plan, request, is_lasting));
     }

@@ -60,7 +60,7 @@ use crate::terms::broker_login::LoginOffer;
 
 pub(crate) use self::repairs::drop_covered_advice;
 
-/// The most choices of a route: enough to read every fact, and for each kind of plan to fail twice.
+/// How often a route may be chosen again: enough to read every fact, and for each kind of plan to fail twice.
 const MAX_ROUNDS: usize = 64;
 
 /// A next step, and what a front end needs to open it.
@@ -168,7 +168,8 @@ impl NoPlan {
 /// A step with its plan, or the fact that it has none.
 type PreparedStep = Result<Proposal, NoPlan>;
 
-/// Chooses a route from the facts about the space, and from whether the budgets include what the repairs lack.
+/// Chooses a route from the facts about free space. The `bool` says whether the bytes that the repairs lack have been
+/// added to the volumes' budgets yet.
 type Chooser<'a> = dyn Fn(SpaceOptions<'_>, bool) -> Route + 'a;
 
 /// The facts that were read for one route.
@@ -225,7 +226,7 @@ impl Observer for ScansOnly<'_> {
     }
 }
 
-/// Tries requests on one broker.
+/// Finds the next step for one broker, by making trial plans of the steps that the route asks for.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Advisor<'a> {
     context: Context,
@@ -233,11 +234,11 @@ pub(crate) struct Advisor<'a> {
     /// The newest scan of the broker. Trial plans read again only what it does not cover.
     scan: Option<Arc<RecoveryPlan>>,
     observer: ScansOnly<'a>,
-    /// Whether a check may write to the state dir.
+    /// Whether it may write to the state dir, for example to save a long list of partitions that a command names.
     saves_lists: bool,
     /// The options that the last search for a repair compared.
     pub(crate) repairs: Vec<PartitionRepairs>,
-    /// Whether each trial leaves a `preview`.
+    /// Whether the caller wants an outline of all steps. Each trial then leaves the summary of its plan in `preview`.
     is_outlining: bool,
     preview: Option<TrialPreview>,
     /// The repairs that were tried before their turn. It is `None` for one that would do nothing.
@@ -415,6 +416,7 @@ impl<'a> Advisor<'a> {
         proposal
     }
 
+    /// Turns one step of the route into a proposal, with a trial if the step is a plan.
     fn prepare(&mut self, step: &RouteStep, found: Option<Situation<'_>>, known: &RouteKnowledge) -> PreparedStep {
         match step {
             RouteStep::Manual(step) => Ok(step.clone().into()),
@@ -479,7 +481,8 @@ impl<'a> Advisor<'a> {
         }
     }
 
-    /// Returns the step that leads on from the refusal of `request`.
+    /// Returns what to do after `request` was refused: another repair, a later plan to undo first, a variant that
+    /// passes the gate, or else the advice of the refusal itself.
     pub(crate) fn after_refusal(&mut self, request: &Request, refusal: &GateRefusal) -> Proposal {
         // Nothing that krescue can do overrides the operator or the host's policy.
         if matches!(refusal.error.code, ErrorCode::NotConfirmed | ErrorCode::NoTerminal | ErrorCode::ReadOnly) {

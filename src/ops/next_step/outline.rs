@@ -150,7 +150,8 @@ impl Outliner<'_, '_> {
         if limits.is_empty() { None } else { self.unplanned(&RouteStep::SendLimits(limits)) }
     }
 
-    /// Completes `outline` with the step that lifts a quota, the startup's duration, and any objection of the policy.
+    /// Completes `outline` with the step that lifts a quota, the startup's duration, each volume's usage afterwards,
+    /// and the rule of the host's policy that forbids a step, if there is one.
     fn finish(&self, mut outline: Outline, planned: &[RouteStep]) -> Outline {
         let mut pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
         let has_quota = outline.has(OutlineTask::Quota) || pressures.any(|pressure| pressure.quota_age.is_some());
@@ -173,6 +174,7 @@ impl Outliner<'_, '_> {
         outline
     }
 
+    /// Describes the first step from the trial that the advisor has just made for `proposal`.
     fn first_step(&mut self, step: &RouteStep, proposal: &mut Proposal) -> Option<OutlineStep> {
         let preview = self.advisor.preview.take();
         if let RouteStep::AskAboutFiles(question) = step {
@@ -243,6 +245,7 @@ impl Outliner<'_, '_> {
         Ok(Some(self.planned(step, tried)))
     }
 
+    /// Describes a step that has a trial plan, with the title, duration and cost that fit its kind.
     fn planned(&self, step: &RouteStep, tried: Tried) -> OutlineStep {
         let sum = tried.preview.as_ref().map_or_default(|preview| preview.sum);
         match step {
@@ -262,7 +265,8 @@ impl Outliner<'_, '_> {
             }
             _ => match self.unplanned(step) {
                 Some(words) if tried.preview.is_none() => words,
-                // The plan of a size limit only estimates its loss.
+                // `words` is the step as described without its plan. For a retention limit it has an upper bound of the
+                // loss, which is kept because the plan only estimates that.
                 Some(words) if words.cost.limits.iter().any(PendingLimit::deletes_records) => {
                     OutlineStep { code: tried.code, ..words }
                 }
@@ -277,6 +281,7 @@ impl Outliner<'_, '_> {
         }
     }
 
+    /// Gives `shown` the title and the duration of a cleanup, by what it deletes, compacts or moves.
     fn cleanup(&self, volumes: &[VolumeCleanup], sum: PlanSummary, mut shown: OutlineStep) -> OutlineStep {
         let lost = shown.cost.lost().map(topic_of);
         let topics = short_list(lost.collect::<BTreeSet<_>>(), MAX_TOPICS);
@@ -394,6 +399,7 @@ impl Outliner<'_, '_> {
         }
     }
 
+    /// Describes a step that has no plan, such as the start of the broker. Returns `None` if it has no text.
     fn manual(&self, step: &NextStep) -> Option<OutlineStep> {
         let step = &self.advisor.naming_this_broker(step.clone().into()).shown;
         step.text()?;
@@ -436,6 +442,7 @@ fn settle_start_loss(outline: &mut Outline) {
     }
 }
 
+/// Describes a step that the operator takes outside krescue.
 fn outside(step: &NextStep) -> OutlineStep {
     let details = step.text().map(|text| ("Step", text)).into_iter().collect();
     OutlineStep { code: step.code.clone(), details, ..OutlineStep::new(OutlineTask::Outside, manual_title(step)) }

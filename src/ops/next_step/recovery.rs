@@ -48,8 +48,9 @@ impl Advisor<'_> {
         }
     }
 
-    /// Compares the options of each damaged partition, and leaves them in [`Self::repairs`]. Returns the scan, and a
-    /// step whose context has the donors. It sets `base.distrusts_marker` if that makes more partitions usable.
+    /// Compares the repair options of each damaged partition, and leaves them in `self.repairs`. Returns the scan, and
+    /// a step of which only the context matters: it names the donors. It sets `base.distrusts_marker` if ignoring a
+    /// clean shutdown marker makes more partitions usable.
     pub(super) fn compare_options(
         &mut self,
         base: &mut RecoverRequest,
@@ -227,8 +228,8 @@ impl Advisor<'_> {
         refused
     }
 
-    /// Returns a salvage with `choices` and the decisions that it needs, and what it does, if it keeps more of `scanned`
-    /// than `best`.
+    /// Plans a salvage again and again, each time answering the questions for which it was refused. Returns its step
+    /// and description if it keeps more records of the partition than `best`, the best option of a recovery.
     ///
     /// It aborts each transaction whose outcome is unknown. That delivers no aborted record, and a truncation would
     /// not commit the transaction either. It keeps ambiguous batches, and drops only those that overlap others.
@@ -252,7 +253,8 @@ impl Advisor<'_> {
             if let Ok(draft) = planner.plan(&step.request) {
                 break (step, draft?.made.plan);
             }
-            // The batches come first, because they can hold the markers.
+            // Decide the ambiguous batches first, because they can hold transaction markers. Try keeping them, then
+            // also dropping those that overlap. If keeping them resolved no range, only drop.
             if questions.ambiguous > 0 && !choices.drops_ambiguous {
                 choices.drops_ambiguous = choices.keeps_ambiguous;
                 choices.keeps_ambiguous = questions.ambiguous != undecided;

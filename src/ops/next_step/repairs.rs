@@ -43,7 +43,7 @@ pub(super) struct Situation<'a> {
     pub(super) report: &'a HostReport,
 }
 
-/// A request that may settle some problems.
+/// A request that may repair some of the problems.
 pub(super) enum RepairCandidate {
     /// The request has yet to pass its trial.
     Untried { step: Box<RequestStep>, action: String, code: Option<FindingCode> },
@@ -63,7 +63,7 @@ impl<T: Into<Proposal>> From<T> for RepairCandidate {
     }
 }
 
-/// Removes the fixed advice of the damage that the next step deals with. A running broker has no such step.
+/// Clears the generic advice of each finding that the next step deals with. A running broker has no such step.
 pub(crate) fn drop_covered_advice<'f>(broker_state: &HostBrokerState, findings: impl Iterator<Item = &'f mut Finding>) {
     if broker_state.is_down() {
         findings.filter(|finding| is_covered_by_step(finding)).for_each(|finding| finding.next.clear());
@@ -71,6 +71,7 @@ pub(crate) fn drop_covered_advice<'f>(broker_state: &HostBrokerState, findings: 
 }
 
 impl Advisor<'_> {
+    /// Returns the step of `repair` if its trial passes, or else why it has no plan.
     pub(super) fn prepare_repair(&mut self, repair: RouteRepair, found: Situation<'_>) -> PreparedStep {
         let proposal = match self.candidate(repair, found).ok_or(NoPlan::Unavailable)? {
             RepairCandidate::Untried { step, action, code } => {
@@ -204,6 +205,7 @@ impl Advisor<'_> {
         Some(RepairCandidate::untried(step, format!("truncate {name} after its last record"), problem.finding.code))
     }
 
+    /// Returns the recovery or the salvage that loses the least, or `None` if neither brings the start closer.
     fn recovery(&mut self, report: &HostReport) -> Option<RepairCandidate> {
         let code = report.worst_to_recover()?.finding.code;
         let best = match self.best_repair(RecoverRequest::default()) {
@@ -226,6 +228,7 @@ impl Advisor<'_> {
         Some(RepairCandidate::untried(*step, action, code))
     }
 
+    /// Returns the acceptance of records that are already gone, or a wait for brokers that may still have them.
     fn acceptance(&mut self, report: &HostReport) -> Option<RepairCandidate> {
         let code = report.blocking().next()?.finding.code;
         let is_gone = |entry: &&LossEntry| entry.cause == LossCause::AlreadyLost && entry.state == RecordState::Missing;
@@ -311,7 +314,8 @@ impl Advisor<'_> {
         Some(NextStep::fix(problem).into())
     }
 
-    /// Sets aside the replicas whose segments were removed or emptied.
+    /// Returns the recovery that removes the replicas with missing segments, so that Kafka fetches them from the
+    /// leader.
     fn refetch(&mut self, found: Situation<'_>) -> Option<RepairCandidate> {
         let cluster = self.host.cluster()?;
         let blocking = found.report.problems.iter().filter(|problem| problem.finding.severity >= Severity::Loss);

@@ -85,7 +85,7 @@ fn lost_files(host: &Host, facts: &StartupFacts, dir: &LogDirFacts) -> Vec<Accep
     lost
 }
 
-/// Returns the tails of `dir` that are not on disk. One that startup would cut needs a decision instead.
+/// Returns the lost log ends of `dir`. Records that are on disk, but that startup would truncate, are left out.
 fn lost_tails(scan: &RecoveryPlan, dir: &LogDirFacts, missing: &MissingRecords) -> Vec<AcceptedLoss> {
     let short = missing.problems.iter().filter(|problem| has_lost_tail(&problem.finding));
     let short: BTreeSet<_> = short.filter_map(|problem| problem.partition.as_ref()).collect();

@@ -97,6 +97,7 @@ impl DiskReading {
     }
 }
 
+/// The sources from which a loss account is drawn up.
 pub(crate) struct Books<'a> {
     pub(crate) context: &'a Context,
     pub(crate) host: &'a Host,
@@ -194,7 +195,7 @@ impl Books<'_> {
         }
     }
 
-    /// Checks whether `prescan` has noted a reboot that the broker did not stop for.
+    /// Checks whether `prescan` has noted a reboot under the running broker, which can lose writes in the page cache.
     fn has_lost_cache(&self, plan: &RecoveryPlan) -> bool {
         let mut unclean = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
         plan.act == PlanKind::Recover
@@ -214,7 +215,8 @@ impl Books<'_> {
         })
     }
 
-    /// Checks whether each sign of lost writes was left by a job that saw none before it ran.
+    /// Checks whether krescue's own jobs explain every partition that looks as if a power cut had lost its last writes.
+    /// A truncation leaves such a short log too. Only jobs that suspected no lost writes before they ran count.
     fn jobs_explain_signs(&self, plan: &RecoveryPlan) -> Option<bool> {
         let mut signs: Vec<_> = signs_of_lost_writes(plan).collect();
         let state_dir = signs.first().and(self.context.settings.state_dir.as_ref());
@@ -233,8 +235,8 @@ impl Books<'_> {
         }))
     }
 
-    /// Returns what startup cuts at recorded damage that `cleanup` leaves in place, unless the leader makes up for it.
-    /// It scans no segment.
+    /// Returns what the next startup truncates in the partitions that are known to be damaged, if `cleanup` does not
+    /// delete that damage and the leader has no copy of the records. It scans no segment.
     fn cuts_after(&self, cleanup: &RecoveryPlan) -> Option<Vec<LossEntry>> {
         let mut spec = self.host.structure_spec(self.context);
         let mut damaged = damaged_partitions(spec.damage_state_dir.as_ref()?);
@@ -305,7 +307,8 @@ pub(crate) fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &Cluste
     Some(first >= unflushed.base_offset && proof.covers(end))
 }
 
-/// Adds what retention deletes soon after the startup.
+/// Adds what retention deletes soon after the startup: first the expired segments, and then the valid ones from the
+/// first segment that a wrong index makes look expired (`too_young`).
 fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &HostLogs) {
     if read.unsure.values().any(|reason| *reason == Unsure::Unknown) {
         account.unchecked.insert(Unchecked::Retention);
@@ -417,7 +420,7 @@ pub(crate) fn consumer_commits(
     }
 }
 
-/// Returns the losses that a scan cannot show although it has read all that startup reads.
+/// Returns what a scan leaves unchecked although it has read all that startup reads, such as flushed batches.
 fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
     let mut limits = BTreeSet::new();
     for dir in &plan.log_dirs {

@@ -301,7 +301,8 @@ fn add_checkpoint_fixes(facts: &StartupFacts, problems: &mut [Problem]) {
     }
 }
 
-/// Returns a problem for each half-split partition, or else one for the job.
+/// Reports an interrupted job: one problem for each partition in which it was splitting a segment whose offsets
+/// overflow, or else one for the job. A recovery or a cleanup without such a split is not reported.
 ///
 /// There is none once the job cannot be resumed, because the scan of the
 /// partition then predicts the startup.

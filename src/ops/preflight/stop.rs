@@ -135,7 +135,7 @@ fn doubtful_restart(host: &Host, next_startup: &[Problem]) -> Vec<StopObjection>
     doubts.chain(notes).collect()
 }
 
-/// A running broker deletes files while they are read, so a file that is gone does not count.
+/// Returns whether the log dirs were fully read. A file that is gone does not count, as a running broker deletes some.
 fn log_dirs_state(next_startup: &[Problem]) -> SourceState {
     let is_gone = |problem: &Problem| problem.finding.failure() == Some(IoFailure::NOT_FOUND);
     match next_startup.iter().find(|problem| is_unreadable(problem) && !is_gone(problem)) {
@@ -144,7 +144,7 @@ fn log_dirs_state(next_startup: &[Problem]) -> SourceState {
     }
 }
 
-/// The ISRs must be complete and current. A broker that hangs or is cut off still has those of its last fetch.
+/// Returns whether this node's metadata has complete and current ISRs. A broker that hangs has only old ones.
 fn metadata_state(host: &Host, facts: &StartupFacts) -> SourceState {
     let problem = if let Some(problem) = without_metadata(facts) {
         problem

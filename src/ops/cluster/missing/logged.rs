@@ -37,7 +37,7 @@ struct StoredLoss {
     loss: LoggedLoss,
 }
 
-/// What has become of a partition since a truncation.
+/// Whether a log still ends where an earlier startup truncated it, or has new records after that offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Since {
     Unchanged,

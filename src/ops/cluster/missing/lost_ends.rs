@@ -39,7 +39,7 @@ use crate::terms::{CommandLine, Offset, Timestamp};
 const CHECKPOINT_DELAY_MS: i64 = 60_000;
 /// How much a file system may round a modification time, in ms.
 const MTIME_PRECISION_MS: i64 = 2_000;
-/// A leader's stop, its return and its next stop each begin a leader epoch.
+/// A replica that is this many leader epochs behind has missed a run: a stop, a return and a stop each begin one.
 const EPOCHS_TO_NEXT_STOP: i32 = 3;
 
 /// How long after its last metadata record a broker may have written, in ms. A later change is a repair.
@@ -67,7 +67,8 @@ pub(super) fn report_old_dirs<'a>(
     found: &mut MissingRecords,
 ) -> OldDirs<'a> {
     let stored = broker.facts.image.as_ref().and_then(|image| image.broker(broker.id));
-    // This fetches the whole metadata log, so it only confirms a suspicion.
+    // `stored` is the broker's registration in its own metadata log, and `current` the one that the controllers have.
+    // Fetching that takes the whole metadata log, so it is done only if `has_led_since` suggests a later run.
     let current = LazyCell::new(|| {
         broker.host.cluster()?;
         committed_image(broker.context, broker.host)?.broker(broker.id).cloned()
@@ -109,7 +110,9 @@ fn was_online(broker: &Holder<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>)
     }
 }
 
-/// Checks whether the partitions that only this broker can lead all had a leader that their files do not show.
+/// Checks whether the broker has run again since the files of the `held` replicas were written. The sign is that every
+/// partition which only it can lead has a much later leader epoch in the cluster than on disk. `is_marked` says whether
+/// the log dir has a clean shutdown marker with a broker epoch.
 fn has_led_since(broker: &Holder<'_>, held: &[&Replica<'_>], is_marked: bool) -> bool {
     // A recovery drops an epoch without records, so without Kafka's marker the local metadata has to be old too.
     let image = if is_marked { None } else { broker.facts.image.as_ref() };
@@ -182,7 +185,7 @@ pub(super) fn report_commits_beyond_end(
     old: &OldDirs<'_>,
     found: &mut MissingRecords,
 ) {
-    // The scan reports the ends that the files show to be lost.
+    // Only the logs that look whole are compared. The scan already reports a lost end that the files show.
     let whole = plan.partitions().filter(|log| {
         log.verdict.reaches_end()
             && log.log_end_offset >= log.high_watermark

@@ -41,11 +41,11 @@ pub(crate) struct MissingRecords {
     pub(crate) compared_gaps: BTreeSet<(String, String)>,
     /// The partitions in `problems` whose log end an operator has accepted.
     pub(crate) accepted_ends: BTreeSet<String>,
-    /// What accepts each loss that the server log shows, with the log dir that keeps the acceptance.
+    /// For each loss in the server log, the log dir and the entry that would record the operator's acceptance of it.
     pub(crate) logged: Vec<(PathBuf, AcceptedLoss)>,
 }
 
-/// The broker of this host.
+/// This host's broker, which holds the replicas that are compared with the cluster.
 struct Holder<'a> {
     id: i32,
     context: &'a Context,
@@ -65,7 +65,8 @@ struct Replica<'a> {
 }
 
 impl MissingRecords {
-    /// `plan` predicts the broker's startup. Unless it has read the log ends, no commit is compared with them.
+    /// Runs every search. `plan` predicts the startup, and commits are compared only with the log ends that it has
+    /// read.
     pub(crate) fn find(
         context: &Context,
         host: &Host,
@@ -84,7 +85,8 @@ impl MissingRecords {
         found
     }
 
-    /// Works like [`Self::find`], but reads the commits only if they can forbid the start.
+    /// Works like `find`, but reads the groups' commits only if a log dir is older than the broker's last run.
+    /// Otherwise they give only warnings, and `awaits_commits` tells the caller to run `by_commits` later.
     pub(crate) fn for_verdict(
         context: &Context,
         host: &Host,

@@ -31,7 +31,7 @@ struct Head<'a> {
     end: Offset,
     /// The running leader, which has them.
     leader: Option<i32>,
-    /// Whether the replica's leader epochs still cover them.
+    /// Whether the replica's leader epochs still cover them, which suggests that they were removed by hand.
     is_removed: bool,
     /// The oldest timestamp that retention keeps, in ms.
     kept_since: Option<i64>,
@@ -88,6 +88,7 @@ impl<'a> Head<'a> {
         })
     }
 
+    /// Lists the dir again, and checks that the running broker was not just deleting these segments itself.
     fn is_settled(&self) -> bool {
         let log = self.replica.log;
         let was_listed = |name: &str| log.entries.iter().any(|file| file.name == name);
@@ -128,6 +129,7 @@ impl<'a> Head<'a> {
     }
 }
 
+/// Reports the replicas that lack their oldest segments, although retention would have kept some of those records.
 pub(super) fn report_removed_head(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
     let config = EffectiveConfig::in_effect(broker.host, broker.host.topics());
     let starts = broker.checkpoints(LOG_START_CHECKPOINT);
