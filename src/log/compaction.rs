@@ -29,7 +29,7 @@ use crate::terms::{Offset, ProducerId, Timestamp, limits};
 
 /// Kafka recognizes a retry of this many of a producer's last batches. After a crash, it finds them in the log.
 const RETRIED_BATCHES: usize = 5;
-/// With more producers than this, their last batches so far are kept, and the search begins again.
+/// To bound memory, at this many producers their last batches so far are marked to stay, and tracking starts again.
 const MAX_PRODUCERS: usize = 100_000;
 
 /// The table of [`NewestKeys`] takes 140 MiB with this many keys.
@@ -145,7 +145,7 @@ impl ProducerHistory {
         self.kept.push(base_offset);
     }
 
-    /// Settles which batches must stay.
+    /// Adds the last batches of each producer to those that must stay. Call it before `keeps_batch_in`.
     pub(crate) fn finish(&mut self) {
         self.kept.extend(self.recent.drain().flat_map(|(_, offsets)| offsets));
         self.kept.sort();

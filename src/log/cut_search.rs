@@ -67,7 +67,8 @@ impl CutSearch {
     /// Returns the result. Call this once `feed` has returned `Feed::Done`.
     pub fn finish(mut self) -> CutFound {
         if let Some(last) = self.pending.take() {
-            // Kafka reads nothing after the match, except that 4.1 and later read the next batch.
+            // The last batch has no successor, so its last offset decides. But 4.1 and later would read the next batch
+            // first, so if that read fails, only a base offset at or after the target is a match.
             let is_last = self.found.fatal.is_none() || self.search != OffsetSearch::BaseOffset;
             let reaches_target = last.base_offset >= self.target || is_last && last.last_offset >= self.target;
             self.settle(&last, last.position >= self.from && reaches_target);
@@ -94,7 +95,7 @@ impl CutSearch {
         }
     }
 
-    /// Decides whether a batch remains. The first one that does not is the truncation position.
+    /// Counts `batch` as remaining or as deleted. The first batch that `holds_target` and all later ones are deleted.
     fn settle(&mut self, batch: &VisitedBatch, holds_target: bool) {
         if self.found.position.is_none() && holds_target {
             self.found.position = Some(Position(batch.position));

@@ -175,6 +175,8 @@ impl SegmentScan {
             return overlaps.then(|| misplaced_place(jump, next, false));
         }
         let checkpoints = || around.checkpoints.into_iter().flatten();
+        // A checkpoint at the end that the batch would have without the gap confirms damage. One within its stored
+        // offsets shows a real gap. Without either, one flipped bit counts only in a log that was never compacted.
         let is_confirmed = checkpoints().any(|offset| offset == jump.expected_end());
         let is_real_gap = checkpoints().any(|offset| jump.stored < offset && offset <= jump.stored_end());
         if !jump.is_one_bit() || !is_confirmed && (is_real_gap || !around.is_gapless) {
@@ -295,7 +297,7 @@ pub(super) struct Misplaced {
 #[derive(Debug, Clone, Default)]
 pub(super) struct OffsetOrder {
     pub(super) misplaced: Vec<Misplaced>,
-    /// The latest jump, unless the batch after it has settled it.
+    /// The latest jump; `None` once the next batch has shown that it was one wrong base offset.
     pub(super) last_jump: Option<OffsetJump>,
     /// Gaps that no overlap explains.
     pub(super) gaps: u64,

@@ -1,9 +1,10 @@
 //! Collects the producer state changes that a segment's batches cause, and merges those that Kafka's snapshots cannot
 //! distinguish.
 //!
-//! A [`TransactionSummary`] keeps the producers' state in place of the events of each transaction. A producer's first
-//! transaction may have begun in an earlier segment, and its last one makes its state. Those in between leave nothing
-//! but an entry in the transaction index, if they were aborted.
+//! To bound memory, the events can be *summarized*: each producer's *inner* transactions are left out. Its first
+//! transaction stays because it may have begun in an earlier segment, and its last ones decide its state. An inner one
+//! matters only if it was aborted, so `TransactionSummary` keeps each abort for the transaction index. A *run* is a
+//! series of data batches of one producer that is merged into one event.
 
 use std::collections::BTreeMap;
 
@@ -140,7 +141,8 @@ impl ProducerEvents {
         self.summary_at.get_or_insert(SUMMARY_STEP);
     }
 
-    /// Adds a saved summary; `None` if an abort has no place in it. A run that was saved in pieces becomes one again.
+    /// Appends events and aborts that `scan_state` has saved, and joins a run that was saved in pieces. Returns `None`
+    /// if an abort comes after the last event, which means that the saved state is invalid.
     pub(super) fn restore(&mut self, events: Vec<ProducerEvent>, mut aborts: &[ScannedAbort]) -> Option<()> {
         self.is_summary = true;
         for event in events {
@@ -167,7 +169,8 @@ impl ProducerEvents {
         aborts.is_empty().then_some(())
     }
 
-    /// Returns the summary of the events that are not saved, after the saved runs that now reach `from`.
+    /// Returns what to save next: the saved runs that have since grown to `from` or later, then the new events,
+    /// summarized.
     pub(super) fn unsaved(&self, from: Offset) -> Vec<ProducerEvent> {
         let has_grown = |event: &&ProducerEvent| matches!(event, ProducerEvent::Data(run) if run.last_offset >= from);
         self.events.iter().take(self.saved).filter(has_grown).copied().chain(self.summary_from(self.saved)).collect()
@@ -335,13 +338,14 @@ impl ScannedAbort {
         })
     }
 
-    /// Adds what earlier batches show: the transactions that they leave `open`, and the first offset of this producer's.
+    /// Completes the abort with the state before its batches: `own` is the first offset of this producer's open
+    /// transaction, and `open` has all open transactions by their first offsets.
     pub(super) fn after(self, own: Option<Offset>, open: &BTreeMap<Offset, ProducerId>) -> Self {
         let other = open.iter().find(|(_, id)| **id != self.producer_id).map(|(first, _)| *first);
         Self { first: own.or(self.first), oldest_other: other.into_iter().chain(self.oldest_other).min(), ..self }
     }
 
-    /// Removes and returns the first of `aborts`, which do not come after `event`.
+    /// Removes and returns the leading `aborts` whose offsets are at or before that of `event`.
     pub(super) fn take_up_to<'a>(aborts: &mut &'a [Self], event: &ProducerEvent) -> &'a [Self] {
         let count = aborts.iter().take_while(|abort| Some(abort.offset) <= event.offset()).count();
         aborts.split_off(..count).unwrap_or_default()

@@ -1,11 +1,11 @@
 //! Saves the state of a [`SegmentScanner`] between two batches, so that another process can continue from there.
 //!
-//! A state is a series of increments, and each has only the index entries, epochs and aborts that are new, and the
-//! summary of the new producer events. All numbers are varints. Only valid batches are described: whatever ended a scan
-//! is read again.
+//! The state is saved as a series of *increments*. Each has the scanner's counters in full, but only the index entries,
+//! epochs, aborts and producer events that are new. All numbers are varints. Only valid batches are described: whatever
+//! ended a scan is read again.
 //!
-//! A restored scanner must be in a state that undamaged batches can lead to. A record's checksum does not prove its
-//! values, and a wrong offset would make the next valid batch look like damage.
+//! `resumed` rejects a state that undamaged batches cannot lead to. The checksum of a saved increment does not prove
+//! that its values are right, and a wrong offset would make the next valid batch look like damage.
 
 use super::damage::{Misplaced, OffsetJump, OffsetOrder};
 use super::parser::SegmentLimits;
@@ -21,7 +21,7 @@ use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 const OFFSET_WORDS: usize = offset_index::ENTRY_LEN / 4;
 const TIME_WORDS: usize = time_index::ENTRY_LEN / 4;
 
-/// The aborts follow this number. An increment that has every event needs none.
+/// A separator that each increment has between its producer events and its aborts.
 const END_OF_EVENTS: usize = 0;
 
 /// How much of a scanner's state has been saved.
@@ -36,7 +36,7 @@ pub(crate) struct SavedMark {
     next_offset: Offset,
 }
 
-/// Lists the fields that every increment has in full, once for both directions.
+/// Generates `put_whole` and `read_whole`, which encode and decode the fields that every increment has in full.
 macro_rules! whole_fields {
     ($($($name:ident).+),+) => {
         impl SegmentScanner {
@@ -283,7 +283,8 @@ fn read_entries<const WORDS: usize>(from: &mut Cursor<'_>, entries: &mut Vec<u8>
     Some(())
 }
 
-/// Encodes each abort as its differences from the one before, and its distances to the two offsets or 0.
+/// Encodes each abort as four numbers: its producer id and offset as differences from the previous abort, then the
+/// distances back to `first` and `oldest_other`, where 0 means `None`.
 fn put_aborts(aborts: &[ScannedAbort], out: &mut Vec<u8>) {
     let mut id = 0;
     let mut offset = 0;

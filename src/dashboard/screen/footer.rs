@@ -53,7 +53,8 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     text
 }
 
-/// Draws the keys of the pane and the global ones. An open dialog shows its own keys instead.
+/// Draws one line of key hints: the pane's own, then the global ones that apply now, then `ALWAYS`. Hints before
+/// `ALWAYS` are dropped from the end until the line fits. An open dialog shows its own keys instead.
 pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, area: Rect, buf: &mut Buffer) {
     if !state.view.overlays.is_empty() {
         return;
@@ -85,6 +86,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     }
     optional.retain(|hint| can_apply(state, hint.key));
     let advice = state.shown().logs.advice();
+    // If the recommended step is a plan other than a recovery, R is labelled "Next step" instead of "Recover".
     if advice.is_some_and(|advice| advice.opens().is_some() && !advice.is_recovery) {
         for hint in optional.iter_mut().filter(|hint| hint.key == NEXT_STEP.key) {
             *hint = NEXT_STEP;
@@ -104,7 +106,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     }
 }
 
-/// Checks whether the action of a key can apply to what is on screen. The key of a hidden action still explains itself.
+/// Checks whether the footer should show `key`. A hidden key still works, and then explains why it does not apply.
 fn can_apply(state: &State, key: &str) -> bool {
     let world = &state.world;
     let pane = state.view.pane;

@@ -32,7 +32,7 @@ const HOST_WIDTH: u16 = 24;
 /// The user name of the broker's login is shortened to this many columns.
 const LOGIN_WIDTH: u16 = 18;
 
-/// The rows of the verdict and the step from 80 columns on, and the columns of their text there.
+/// The banner has 3 rows of 78 columns on an 80-column screen. A narrower screen gets more rows for the same text.
 const BANNER_ROWS: u16 = 3;
 const BANNER_COLUMNS: u16 = 78;
 
@@ -241,7 +241,7 @@ impl Banner {
         self.step.render(rest, buf)
     }
 
-    /// Draws the key for the rest after the reason, or else after the step or the tabs. `area` covers all three.
+    /// Draws the "D More" hint at the right end of the first row with room: that of the reason, the step or the tabs.
     pub(crate) fn render_more(&self, area: Rect, buf: &mut Buffer) {
         let Some(more) = &self.more else { return };
         let width = cells(more.width() + 2).min(area.width);
@@ -261,7 +261,8 @@ fn beginnings<'a>(text: &'a str, separator: &'a str) -> impl Iterator<Item = &'a
     text.rmatch_indices(separator).filter_map(move |(at, _)| text.get(..at))
 }
 
-/// Returns as many sentences of the step as fit. Half a command could do harm, so none is ever cut.
+/// Returns the `Next:` text in at most `rows` rows. A longer one ends at a sentence or a clause and points to the key
+/// that shows the rest. It is never cut elsewhere, because half a command could do harm.
 fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> Prose {
     let text = verdict.step.as_str();
     if text.is_empty() {
@@ -275,7 +276,7 @@ fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> 
     };
     let opens_plan = verdict.key == Some('R');
     let mut parts: Vec<_> = beginnings(text, ". ").chain(beginnings(text, ": ").last()).collect();
-    // The plan that R opens repeats what a limit deletes.
+    // A clause about what the step deletes may be dropped too, because the plan that R opens repeats it.
     if opens_plan {
         parts.extend(beginnings(text, ", which ").chain(beginnings(text, ", beyond which ")));
     }

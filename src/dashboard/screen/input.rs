@@ -1,4 +1,4 @@
-//! Turns keys and clicks into actions, by what the last frame shows.
+//! Turns keys and clicks into actions. `Drawn` records the click targets, table and dialog of the last frame.
 //!
 //! In every dialog, `j` and `k` are ↓ and ↑, `q` is Esc, `d` asks for details and `y` says yes. A text field takes one
 //! of these letters only where it can be part of what is typed there.
@@ -120,7 +120,7 @@ impl Drawn {
         }
     }
 
-    /// Forgets what `action` may change, because more input can arrive before the next frame.
+    /// Clears the parts of this record that `action` makes stale, because more input can arrive before the next frame.
     fn outdate(&mut self, action: Action) -> Action {
         if action != Action::Nothing {
             self.targets.clear();
@@ -146,7 +146,7 @@ impl Drawn {
         }
     }
 
-    /// Translates a move in a table that sorts itself into a move among the state's rows.
+    /// Translates a cursor move on screen into one in the state's order, for a table that the widget has re-sorted.
     fn follow_order(&mut self, action: Action) -> Action {
         let Some(DrawnTable::SelfSorting { order, place }) = &mut self.table else {
             return action;
@@ -187,7 +187,8 @@ fn dialog_key(overlay: &Overlay, state: &State, key: KeyEvent) -> Option<Action>
 
 /// Checks whether the focused field takes `letter` (j, k, q, d or y) as text, so that it must not act as a shortcut.
 fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
-    // No value starts with one of those letters. They occur in `1 day`, `2 weeks`, `high-watermark` and `500k`.
+    // A duration or an offset never starts with one of these letters, so they are text only after other typing, as in
+    // `1 day`. `k` must follow `e` or `r` (`2 weeks`, `high-watermark`), or the digits of a size (`500k`).
     let in_value = |field: &TextField| match letter {
         'j' | 'q' => false,
         'k' => field.is_typed() && field.value().ends_with(['e', 'r']),
@@ -198,7 +199,7 @@ fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
         in_value(field) || letter == 'k' && field.is_typed() && lacks_unit
     };
     let in_name = |field: &TextField| {
-        // Any word of a name finds it.
+        // Even the first letter is text if a word of some topic's name starts with it.
         let mut words = state.world.logs.topics().iter().flat_map(|topic| topic.split(['.', '-', '_']));
         field.is_typed() || words.any(|word| word.starts_with(letter))
     };
@@ -230,6 +231,7 @@ fn is_answer(prompt: &Prompt, state: &State, letter: char) -> bool {
         || review.is_some_and(|review| review.confirmation.begins_with(&letter.to_string()))
 }
 
+/// Returns the action of a key in this kind of dialog, after `dialog_key` has handled the shared letters.
 fn own_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
     match overlay {
         Overlay::Command(_) => match key.code {

@@ -1,7 +1,7 @@
 //! Builds the verdict in the dashboard's header, such as DO NOT START, with its reason and the next step.
 //!
-//! It picks `jobs`, `running` or `stopped` by the broker's state. A *route* is the list of steps back to a broker that
-//! serves, and a *run* takes those steps after the operator has confirmed them.
+//! It picks `jobs`, `running` or `stopped` by the broker's state. A *route* is the list of steps that bring the broker
+//! back into service, and during a *run* the dashboard takes those steps after the operator has confirmed them.
 
 use super::wording::sentence;
 use super::{HostVerdict, jobs, running, step, stopped};
@@ -33,7 +33,7 @@ impl HostVerdict {
         with_route(state, Self::without_run(state))
     }
 
-    /// Returns the verdict with the step that the operator would take without a run.
+    /// Returns the verdict before `with_route` adjusts its step: `of_facts`, plus a countdown and a note or an age.
     fn without_run(state: &State) -> Self {
         if let Some(found) = state.shown().logs.crash_loop() {
             return of_crash_loop(state, found);
@@ -57,6 +57,7 @@ impl HostVerdict {
         }
     }
 
+    /// Picks the source of the verdict: a job in progress, a starting or stopping process, or else the broker's state.
     fn of_facts(state: &State) -> Self {
         let world = state.shown();
         if let Some(verdict) = jobs::in_progress(world) {
@@ -78,7 +79,7 @@ impl HostVerdict {
     }
 }
 
-/// Returns the first note that has words for the screen.
+/// Returns the reason, key and step text of the first diagnosis that is only a note and has a step for the dashboard.
 fn note(state: &State) -> Option<(&str, &(Option<char>, String))> {
     let world = state.shown();
     let all = match world.broker_state()? {
@@ -196,7 +197,8 @@ fn of_crash_loop(state: &State, found: &CrashLoop) -> HostVerdict {
     }
 }
 
-/// During a run, replaces the next step with "wait for the run". Otherwise it adds the length of a longer route.
+/// During a run, replaces the next step with "wait for the run", unless the run itself waits for someone else. Without
+/// a run, it adds a remark such as "That is step 1 of 4."
 fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
     let route = &state.view.route;
     let left = route.current().map_or(0, |outline| outline.listed().count());
@@ -213,13 +215,14 @@ fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
     let aside = match verdict.key {
         Some('R') => format!("That is step 1 of {left}."),
         Some(_) => format!("R shows all {left} steps."),
-        // The step may end with a command.
+        // A step without a key may end with a shell command, so nothing is appended to it.
         None => return verdict,
     };
     HostVerdict { aside, ..verdict }
 }
 
-/// Says when Kafka will act on the newest change that frees space: first the retention check, then the file deletion.
+/// Returns a countdown such as "Kafka checks retention within 4 min." for the newest change that frees space. After
+/// that check it counts down to the deletion of the files, and after that it returns `None`.
 fn countdown(state: &State) -> Option<String> {
     let world = state.shown();
     if !world.is_broker_running() {
@@ -247,7 +250,8 @@ fn countdown(state: &State) -> Option<String> {
             None => left(every_ms + so_far.delay_ms?).map(|time| format!("Kafka deletes the files within {time}.")),
         };
     }
-    // Another session has made the change, or its plan deletes nothing yet.
+    // This dashboard does not follow the change (it is another session's, or deletes nothing yet), so use the retention
+    // delay of a volume that is nearly full.
     let pressure = world.logs.report()?.pressure.iter().find(|pressure| pressure.is_tight())?;
     let time = left(VolumeBudget::of(pressure).retention_delay_s() * 1000)?;
     Some(format!("Kafka acts on the new limit within {time}."))

@@ -10,7 +10,7 @@ use crate::dashboard::state::world::{FinishedJob, KilledJob, World};
 use crate::engine::{JobOutcome, Phase};
 use crate::plan::{PlanKind, StopState};
 
-/// Returns the verdict while a job is running.
+/// Returns the verdict while a job is running, or while its plan is compared with the disk first (`is_at_gate`).
 pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
     let work = world.running().filter(|work| work.is_apply());
     if work.is_none() && !world.logs.check.is_at_gate {
@@ -39,7 +39,8 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub(crate) struct Unfinished {
     pub(crate) text: String,
-    /// Whether the check cannot see what is left to do, so that only the job's own command finishes it.
+    /// Whether only the command that `krescue jobs` shows can finish it. For a recovery or a cleanup, the check plans
+    /// the rest.
     pub(crate) needs_command: bool,
     /// Whether the broker must stay stopped until the check has covered the host. A partial cleanup harms no startup.
     pub(crate) needs_check: bool,
@@ -64,7 +65,7 @@ pub(crate) fn with_last_job(state: &State, verdict: HostVerdict) -> HostVerdict 
     }
 }
 
-/// The step for an unfinished job that no report covers.
+/// The text after `Next:` for a job with `needs_command`.
 pub(crate) const SEE_JOBS: &str = "run krescue jobs for the command that finishes it.";
 
 /// Returns why the last job was refused, until the operator makes another plan or asks for a new check.
@@ -86,6 +87,7 @@ fn has_nothing_to_recover(world: &World) -> bool {
     world.logs.is_checked() && summary.is_some_and(|sum| sum.changed == 0)
 }
 
+/// Describes a job whose process was killed; `None` if it was dismissed or has left nothing to do.
 fn killed(world: &World, job: &KilledJob) -> Option<Unfinished> {
     // A job removes the clean shutdown markers first, so with them another job or a broker has finished since.
     let mut stops = world.logs.dirs.iter().map(|dir| dir.stop);
@@ -106,6 +108,7 @@ fn killed(world: &World, job: &KilledJob) -> Option<Unfinished> {
     })
 }
 
+/// Describes a job that was stopped or has failed; `None` if it ended otherwise or was dismissed.
 fn interrupted(world: &World, ended: &FinishedJob) -> Option<Unfinished> {
     let was_cleanup = ended.did.is_some_and(|did| did.freed_bytes > 0 && did.moved_bytes == 0);
     let text = match &ended.outcome {

@@ -1,4 +1,4 @@
-//! The verdict on the whole host, and the next step. Every screen shows both.
+//! The *verdict* in the dashboard's header: a label such as DO NOT START, its reason, and what to do next.
 //!
 //! It is computed in every frame, so it reads only sums that are kept when the facts change.
 
@@ -16,7 +16,7 @@ use crate::check::health::{HealthCause, WorstPartitions, Writes};
 use crate::check::verdict::{Label, StartAssessment, StartCause, Urgency};
 use crate::log::FindingCode;
 
-/// How far the automatic check of a stopped broker is.
+/// The progress of the preflight check that the dashboard runs by itself on a stopped broker.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) enum CheckStage {
     /// The log dirs are being listed, or the preflight rules are running.
@@ -77,7 +77,7 @@ impl HostVerdict {
         self.sentences.join(" ")
     }
 
-    /// Sets a step that only the dashboard has.
+    /// Sets the text after `Next:` and its key directly. `with_step` derives both from a `NextStep` instead.
     pub(crate) fn with_words(self, words: impl Into<String>, key: Option<char>) -> Self {
         Self { step: words.into(), key, ..self }
     }
@@ -90,13 +90,13 @@ impl HostVerdict {
         Self { urgency, ..self }
     }
 
-    /// Puts `sentence` before the reason.
+    /// Prepends `sentence`, so that the reason so far comes *after* it.
     pub(crate) fn after(mut self, sentence: &str) -> Self {
         self.sentences.insert(0, sentence.to_owned());
         Self { brief: format!("{sentence} {}", self.brief), ..self }
     }
 
-    /// Puts `sentence` after the reason.
+    /// Appends `sentence`, so that the reason so far comes *before* it.
     fn before(self, sentence: &str) -> Self {
         let brief = format!("{} {sentence}", self.brief);
         Self { brief, ..self }.with_detail(sentence)
@@ -109,7 +109,7 @@ impl HostVerdict {
     }
 }
 
-/// The reason for the verdict of a report, as the screen shows it.
+/// The sentences that explain the result of a preflight check (a `HostReport`).
 #[derive(Debug, Clone)]
 pub(crate) struct StartText {
     sentences: Vec<String>,
@@ -117,7 +117,7 @@ pub(crate) struct StartText {
     brief: String,
 }
 
-/// The cause of a verdict, without its numbers and names.
+/// The cause of a verdict without its numbers and names, so that a changing number does not log a new verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum VerdictCauseKind {
     Start(Discriminant<StartCause>, Option<FindingCode>),

@@ -1,4 +1,6 @@
-//! Builds the header's verdict for a starting or running broker, by passing the newest samples to `check::health`.
+//! Builds the header's verdict for a starting or running broker, by passing the newest samples to `check::health`. A
+//! *sample* is one poll of the process, the volumes or the cluster. *The check* is the dashboard's automatic preflight
+//! check, which reads the files and plans a next step.
 
 use super::wording::dir_label;
 use super::{CheckStage, HostVerdict, VerdictCauseKind};
@@ -58,7 +60,8 @@ fn recovering_pid(world: &World) -> Option<u32> {
     }
 }
 
-/// Returns the phase of the process that holds the log dirs now.
+/// Returns the reported phase while the process is launching or stopping, or is another krescue. Returns `None` for a
+/// running broker, and once a launch has led to a watched startup or has lasted `MAX_LAUNCH_MS`.
 pub(super) fn phase(state: &State) -> Option<LifecyclePhase> {
     let world = state.shown();
     let phase = reported_phase(world)?;
@@ -95,8 +98,9 @@ pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
     }
 }
 
-/// Judges the newest samples, and adds the next step: that of the health, or else the one that the last check planned.
-/// A shutdown, a recording without cluster answers and a failed check each get their own text.
+/// Judges the newest samples, and adds the next step. For a healthy broker, that is a report that is due after a data
+/// loss. Otherwise it is the step that the health verdict asks for, or else the one that the last check planned. A
+/// shutdown, a recording without cluster answers and a failed check each get their own text.
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
     let facts = samples(state);
@@ -161,7 +165,7 @@ fn sources(world: &World) -> Option<CheckSources> {
     Some(diagnosed.sources.clone())
 }
 
-/// A sample from before the startup says nothing about the running controller.
+/// Returns the kind of this node, without a controller's sample that was taken before its startup.
 fn node_kind(world: &World) -> NodeKind {
     match world.logs.node_kind.sample() {
         Some(sample) if world.logs.is_before_startup(sample.at) => NodeKind::Controller(None),
@@ -169,12 +173,13 @@ fn node_kind(world: &World) -> NodeKind {
     }
 }
 
+/// Collects everything that `judge_process` needs from the dashboard's state.
 fn samples(state: &State) -> HealthFacts<'_> {
     let world = state.shown();
     let phase = phase(state);
     let is_current = |startup: &&WatchedStartup| phase.is_none() && (startup.is_up() || startup.goes_on());
     let startup = world.startup.as_ref().filter(is_current);
-    // No broker answers while the only one is starting.
+    // Ignore a silent cluster until `ANSWER_MS` after the startup, because this may be its only broker.
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
     let lost = if world.logs.is_before_startup(asked_at) { None } else { world.cluster.lost.as_ref() };
     let volumes = world.volumes.iter().map(|facts| &facts.report);

@@ -26,7 +26,7 @@ impl HostVerdict {
 /// The words after `Next:`, and the key that takes the step.
 type Words = (String, Option<char>);
 
-/// Returns the step that the check chose, unless that is to start the broker or to do nothing.
+/// Returns the step that the automatic preflight check chose, unless that is to start the broker or to do nothing.
 pub(super) fn advised(state: &State) -> Option<&NextStep> {
     let step = &state.shown().logs.advice()?.step;
     (!matches!(step.kind, StepKind::Start(_) | StepKind::Nothing)).then_some(step)
@@ -37,6 +37,7 @@ fn with_key(state: &State, step: &NextStep) -> Words {
     const WATCH_REPLAY: &str = "watch the replay.";
     let is_replay = state.setup.subject == ScreenSource::Recording;
     let has_service = state.can_start_and_stop();
+    // Gives "press N `purpose`" for another pane, or the text `then` if that pane is already in front.
     let open = |pane: PaneId, purpose: &str, then: &str| {
         if state.view.pane == pane { (then.to_owned(), Some(pane.digit())) } else { press(pane.digit(), purpose) }
     };
@@ -44,6 +45,7 @@ fn with_key(state: &State, step: &NextStep) -> Words {
     if step.asks_for_version() {
         return press('R', "to enter the broker's Kafka version. The repair depends on it.");
     }
+    // krescue can plan this step itself, and R opens the plan. The `match` below has the steps without a plan.
     if let Some(action) = step.action() {
         if state.session.forbidden().is_some() {
             return press('R', &format!("to preview the plan to {action}. This session cannot apply it."));
@@ -170,7 +172,9 @@ fn press_after(first: &str, key: char, purpose: &str) -> Words {
     (format!("{first} press {key} {purpose}"), Some(key))
 }
 
-/// Words the step for the newest temporary change. Restoring a size limit would fill the volume again.
+/// Returns the step for the newest *emergency setting*, a temporary change to the cluster such as a shorter retention:
+/// restore it with U, or type a command that keeps it. A size limit is only offered to be kept, because restoring it
+/// would fill the volume again.
 fn settle_setting(state: &State) -> Words {
     let plan = state.emergency_settings().last().map(|setting| &setting.plan);
     let Some((plan, keep)) = plan.and_then(|plan| Some((plan, AdminRequest::keeping(state.made_with(plan))?))) else {
@@ -191,7 +195,7 @@ pub(super) fn start_command(state: &State) -> String {
     if state.can_start_and_stop() {
         return format!("press {START_KEY} to start the {node}.");
     }
-    // The check knows whether the unit is held, and how to release it.
+    // Prefer the check's command, because only the check knows whether the unit must first be unblocked.
     if let Some(StepKind::Start(Some(command))) = state.shown().logs.advice().map(|advice| &advice.step.kind) {
         return format!("start the {node}: {command}");
     }

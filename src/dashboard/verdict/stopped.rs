@@ -58,6 +58,7 @@ pub(crate) fn of_disk(state: &State) -> HostVerdict {
     let progress = progress(state);
     let logs = &world.logs;
     let job = jobs::unfinished(world);
+    // While a new check runs, the previous verdict stays on screen.
     if let Some(held) = logs.held_verdict() {
         return held.clone().before(&format!("Still checking{}.", progress.unwrap_or_default()));
     }
@@ -112,7 +113,7 @@ pub(crate) fn cause_of_loop(state: &State) -> String {
     logs.last_stop().and_then(|stop| stop.brief.clone()).unwrap_or_default()
 }
 
-/// Returns the verdict of a finished check.
+/// Returns the verdict of a finished check with its next step, and adds how the broker last stopped and other details.
 fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVerdict {
     let mut verdict = with_next_step(state, of_report(state.shown(), (report, text)));
     let second = second_problem(report);
@@ -131,6 +132,7 @@ fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVer
     details.into_iter().flatten().fold(verdict, |verdict, detail| verdict.with_detail(&detail))
 }
 
+/// Turns a report into a verdict without a step. If a lack of space is fatal, the header names only that log dir.
 fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVerdict {
     let fatal = report.assessment.problem.as_ref().filter(|problem| StartupImpact::of(problem) == StartupImpact::Fatal);
     let brief = match fatal
@@ -173,6 +175,7 @@ impl StartText {
             account.unchecked.contains(&Unchecked::LostWrites) || account.entries.iter().any(LossEntry::is_data_loss)
         });
         let problem = report.assessment.problem.as_ref();
+        // The number of sentences in the header: the main statement, the problem unless that says enough, and any loss.
         let shown = match problem.map(|problem| (problem.kind, StartupImpact::of(problem))) {
             Some((_, StartupImpact::Fatal)) if problem.and_then(named_cause).is_some() => 1,
             Some((ProblemKind::Log, StartupImpact::DataLoss)) => 1,
@@ -197,7 +200,8 @@ impl StartText {
     }
 }
 
-/// Returns what the problem behind the verdict is, unless the statements about its records say enough.
+/// Returns a sentence about the problem that decides the verdict; `None` if other sentences already describe it, such
+/// as those about lost or refetched records.
 fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
     let problem = report.assessment.problem.as_ref()?;
     let is_in_account = problem.at_startup != StartupEffect::MarksStray
@@ -246,7 +250,8 @@ fn second_problem(report: &HostReport) -> Option<String> {
     Some(format!("Also{place}: {}", gist(&second.finding)))
 }
 
-/// Returns the progress of the check, or of a requested scan of all partitions. Returns `None` if neither is under way.
+/// Returns the progress of the check or of a scan of all partitions, as a suffix for a sentence. It is empty while the
+/// check prepares, and `None` if neither is under way.
 pub(crate) fn progress(state: &State) -> Option<String> {
     let world = state.shown();
     let scan = world.running().filter(|work| work.kind != WorkKind::Preflight);
@@ -300,7 +305,7 @@ fn with_failed_startups(state: &State, disk: HostVerdict) -> HostVerdict {
     };
     let last_stop = state.shown().logs.last_stop();
     let is_blocked = disk.is(Label::DO_NOT_START);
-    // Only the watch knows of a kill by the kernel, but the report has any error that was logged.
+    // Do not repeat an error that the report has found in Kafka's log. A kill by the kernel is not logged there.
     let is_reported = last_stop.is_some_and(|stop| stop.brief.is_some() && (stop.is_error || is_blocked));
     match label {
         Label::CrashLoop => disk.after("The broker is in a crash loop."),
@@ -310,7 +315,8 @@ fn with_failed_startups(state: &State, disk: HostVerdict) -> HostVerdict {
     }
 }
 
-/// Returns how the watched startups have failed, unless that is settled.
+/// Returns the label and the reason of a failed startup or a crash loop. Returns `None` once the cause is gone, a job
+/// has finished since, or the operator has asked for a new check.
 fn startup_failure(state: &State) -> Option<(Label, String)> {
     let world = state.shown();
     if world.logs.last_stop().is_some_and(|stop| stop.is_cause_gone) {

@@ -95,7 +95,7 @@ pub(crate) struct CrashedSegment<'a> {
     /// The offset of the newest snapshot from the base offset to the end of the segment.
     pub(crate) snapshot_offset: Offset,
     pub(crate) snapshot: &'a [SnapshotEntry],
-    /// Why the batches after that snapshot must be read, if it has any after it.
+    /// Why the batches after that snapshot cannot be trusted unread, such as a remount since they were written.
     pub(crate) doubt_after_snapshot: Option<FullReadReason>,
     pub(crate) high_watermark: Offset,
     /// Asks whether a running leader has the batches below the high watermark, and knows no producer of the partition.
@@ -137,7 +137,8 @@ impl CrashedSegment<'_> {
         Ok(SkippedPrefix { scanner, skipped_bytes })
     }
 
-    /// Returns the first block from which the producers' state needs every batch, and the reason for that.
+    /// Returns the first block from which every batch must be read to know the producers' state, and the reason to
+    /// report if too little is skipped. An error means that the whole segment must be read.
     fn prove_producers(&self, blocks: &mut Blocks<'_>) -> Result<(usize, FullReadReason), FullReadReason> {
         let last_block = blocks.last();
         let last_batches = blocks.read(last_block)?;
@@ -485,8 +486,9 @@ impl LastBatchSearch {
 
     /// Returns the first block from which every batch must be read, and the reason for that.
     ///
-    /// Probes in the first gap find the producers that have started or stopped. A longer tail finds those that write
-    /// rarely. Both get the same share of the reads.
+    /// It alternates between two kinds of reads, which get the same share. A *probe* reads in the middle of the first
+    /// stretch of unread blocks (a *gap*), and finds producers that have started or stopped there. Reading more of the
+    /// segment's end (the *tail*) finds those that write rarely.
     fn run(mut self, blocks: &mut Blocks<'_>) -> Result<(usize, FullReadReason), FullReadReason> {
         let end = blocks.last() + 1;
         let mut tail_start = blocks.last();
@@ -536,7 +538,8 @@ impl LastBatchSearch {
         Ok(end - middle)
     }
 
-    /// Moves past each block at whose end the sequence numbers account for all unread offsets.
+    /// Moves `next_block` past each read block at whose end the sequence numbers account for all unread offsets. Each
+    /// unread offset adds 1 to `debt`, and each sequence number that a known producer has spent unseen takes 1 off.
     fn advance(&mut self, blocks: &Blocks<'_>) -> Result<(), FullReadReason> {
         let mut seen: HashMap<ProducerId, LastSequence> = HashMap::default();
         let mut expected_block = self.next_block;

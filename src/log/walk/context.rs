@@ -5,7 +5,8 @@
 //! can have one from before a cleaning or a truncation.
 //!
 //! A log is *gapless* if nothing suggests that it was ever compacted, and *dense* from an offset on if no known
-//! compaction has reached that offset. Each file casts one *vote* for or against a run of consecutive batches.
+//! compaction has reached that offset. Each file casts one *vote* for or against a run of consecutive batches: for it
+//! if more of its entries match the batches (*hits*) than contradict them (*misses*).
 
 use std::sync::{Arc, OnceLock};
 
@@ -123,9 +124,10 @@ impl SegmentContext {
         all.iter().skip(from).take_while(move |producer| producer.last_offset <= last)
     }
 
-    /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
+    /// Checks whether an index has an offset between `end`, where the batches end, and the next segment. A batch with
+    /// that offset must have existed, so the end of the segment was lost.
     ///
-    /// The index of a truncated segment fits the batches that are left. One from before a cleaning does not.
+    /// In a compacted log, the indexes count only if they fit the remaining batches, or they may predate a compaction.
     pub(crate) fn names_offset_from(&self, source: &mut impl SegmentSource, end: Offset) -> bool {
         let missing = end..self.next_base.unwrap_or(end);
         let Witnesses { times, aborts, .. } = &self.witnesses;
@@ -260,7 +262,8 @@ impl Votes {
             }
         }
         if let Some((0, first)) = self.previous {
-            // Only a log's first segment can start below its name. A batch that was lowered would fit at its right place.
+            // The first two batches lie below the offset in the file name, which only a log's first segment may do. If
+            // just the first one's base offset were damaged, the second would be where it belongs.
             self.is_out_of_place |= segment.previous_epoch.is_some()
                 && first.base_offset < segment.base_offset
                 && header.base_offset < segment.base_offset.plus(span(&first));
@@ -313,7 +316,8 @@ impl Votes {
         (self.previous, self.indexed) = (None, None);
     }
 
-    /// Counts wrong leader epochs in batches that do not start as the segment does.
+    /// Counts a batch whose leader epoch the checkpoint lists for other offsets. Two of them put the run out of place.
+    /// A run whose first batch fits the start of the segment is exempt.
     fn add_epoch(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
         self.first = self.first.or((position == 0).then_some(*header));
         let epoch = header.partition_leader_epoch;
@@ -322,7 +326,7 @@ impl Votes {
             && listed.epoch != epoch
             && segment.lists_epoch(epoch)
         {
-            // A startup that has read a wrong epoch lists that one, and the true one too late.
+            // The checkpoint may be wrong: a startup that reads a damaged epoch lists it, and the true one too late.
             let may_be_true = match self.first {
                 Some(first) => {
                     first.base_offset == segment.base_offset
@@ -353,7 +357,7 @@ impl Votes {
         }
     }
 
-    /// Compares a batch with the entries for the offsets from `first` to its last one.
+    /// Counts the hits and misses of the time index entries for the offsets from `first` to the end of this batch.
     fn add_times(&mut self, segment: &SegmentContext, first: Offset, header: &BatchHeader) {
         let last = header.last_offset();
         let times = &segment.witnesses.times;

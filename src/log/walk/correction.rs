@@ -159,7 +159,8 @@ pub(super) fn flipped_bit(
 }
 
 /// Returns the base offset for a restored batch, which no checksum covers; `None` if the evidence allows several. It
-/// trusts the following batch first, then the indexes and the producer's state, and the stored value last.
+/// trusts the following batch first, then the indexes and the producer's state (`Placed::judge`), and the `stored`
+/// value last. `first` is the offset after the previous batch. *Gapless* means that the log was never compacted.
 fn base_offset(
     source: &mut impl SegmentSource,
     segment: &SegmentContext,
@@ -196,7 +197,8 @@ fn base_offset(
         let is_only_fit = is_gapless || others == [first];
         return (ends_log || is_one_bit && is_only_fit).then_some(first);
     }
-    // A late start, a damaged batch and more damage after it are three faults. A foreign sector explains two of them.
+    // Give up on a segment's first batch if it starts above the file name's offset and more damage follows it. A sector
+    // of another partition is then the likelier cause.
     if is_gapless && range.position == 0 && segment.previous_epoch.is_some() && stored > first && end < range.end() {
         return None;
     }

@@ -9,8 +9,9 @@
 //! cannot decide: a startup that reads a wrong epoch adds it to that file and drops true ones.
 //!
 //! A log is *dense* up to a batch if nothing before it shows compaction, and *gapless* if the other files show none
-//! either. A *doubt* means that two readings of an intact batch fit, and `--keep-ambiguous` is the *decision* to keep
-//! it.
+//! either. A batch is *intact* if its checksum is valid, and *raised* or *lowered* if damage has changed its base
+//! offset. A *doubt* means that two readings of an intact batch fit, and `--keep-ambiguous` is the *decision* to keep
+//! it. The *survey* is a pass that finds intact batches which are *foreign*: a record's value, or another log's sector.
 
 mod context;
 mod correction;
@@ -42,7 +43,7 @@ type Flaw = (Defect, u64, Option<RangeDoubt>);
 /// A producer after its latest batch in the segment.
 #[derive(Debug, Clone, Copy, Default)]
 struct WalkedProducer {
-    /// Its epoch, and the [`shift`] of its latest data batch.
+    /// Its epoch, and the *shift* of its latest data batch: the base offset minus the base sequence.
     shift: Option<(ProducerEpoch, i64)>,
     /// The offset of a record of its open transaction.
     open: Option<Offset>,
@@ -185,6 +186,7 @@ impl<'a> BatchWalk<'a> {
         }
     }
 
+    /// Bundles a batch with what came before it, so that `Placed::judge` can weigh the evidence about its base offset.
     fn placed<'h>(&'h self, position: u64, header: &'h BatchHeader) -> Placed<'h> {
         let before = self.producers.get(&header.producer_id).and_then(|producer| producer.shift);
         Placed {
@@ -269,7 +271,9 @@ impl<'a> BatchWalk<'a> {
         range
     }
 
-    /// Checks the base offset of the first batch after damage, which no batch before it can contradict.
+    /// Checks the base offset of the first batch after damage, which no batch before it can contradict. In a dense log,
+    /// it should end where the next batch begins. A difference counts only if a flipped bit or a lost sector explains
+    /// it.
     fn after_damage(&self, source: &mut impl SegmentSource, position: u64, header: &BatchHeader) -> OffsetPlacement {
         let segment = self.segment;
         let placed = self.placed(position, header);
@@ -335,7 +339,7 @@ impl<'a> BatchWalk<'a> {
         (other.plus(span(header)) <= limit).then_some(other)
     }
 
-    /// Checks the fields outside the checksum of the batch at the walk's position.
+    /// Returns what is wrong with the base offset or else the leader epoch of the intact batch at the walk's position.
     fn flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader) -> Option<Flaw> {
         let stored = header.base_offset;
         let end = self.position + header.size();
@@ -380,7 +384,8 @@ impl<'a> BatchWalk<'a> {
         })
     }
 
-    /// Judges a batch that does not start where the previous one ended. A gap alone proves nothing: compaction leaves gaps.
+    /// Judges a batch that does not start where the previous one ended. Returns its defect and the position at which
+    /// that ends, or `None` if the batch may be right. A gap alone proves nothing, because compaction leaves gaps.
     fn misplaced(&mut self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> Option<(Defect, u64)> {
         let len = self.segment.len;
         let wrong_if = |is_wrong: bool| is_wrong.then_some((Defect::BaseOffset, end));
@@ -442,8 +447,8 @@ impl<'a> BatchWalk<'a> {
         }
     }
 
-    /// Decides whether this batch was raised, or the `next` one lowered; `None` if both fit equally well. `limit` is the
-    /// offset that follows both.
+    /// For two batches that overlap, returns `true` if this one was raised and `false` if `next` was lowered; `None` if
+    /// both fit equally well. `limit` is the offset that follows both.
     fn causes_overlap(
         &self,
         source: &mut impl SegmentSource,
@@ -477,7 +482,8 @@ impl<'a> BatchWalk<'a> {
         Some(may_be_raised)
     }
 
-    /// Judges a gap before the last batch of the log, which no later batch can contradict.
+    /// Checks whether the last batch of the log was raised: a checkpoint is where it would end without the gap before
+    /// it.
     fn raises_log_end(&self, header: &BatchHeader) -> bool {
         let checkpoints = || self.segment.checkpoints.into_iter().flatten();
         let is_one_bit = differ_in_one_bit(header.base_offset.0, self.next_offset.0);

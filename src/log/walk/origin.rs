@@ -1,8 +1,9 @@
 //! Finds batches with a valid checksum that are not part of the log.
 //!
 //! They are the value of a damaged record, or a sector or a whole file of another partition. Such bytes start and end
-//! in the middle of a batch, so a *run* of consecutive valid batches is either all this log's or all foreign. The
-//! invalid bytes between two runs are a *seam*.
+//! in the middle of a batch, so a *run* of consecutive valid batches is either all this log's or all *foreign*. The
+//! invalid bytes between two runs are a *seam*. It is *explained* if ordinary damage accounts for it, and a *bridge* if
+//! it is exactly one damaged batch. The *other files* are the two indexes and the producer snapshot, which *vote*.
 //!
 //! | The other files | A seam beside the run is unexplained | Both are explained |
 //! |---|---|---|
@@ -53,7 +54,7 @@ pub(super) struct Origins {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum RunOrigin {
     Own,
-    /// Only the segment's name speaks for it. It is the log's own unless it overlaps later batches.
+    /// It starts at the file name's offset, and no file votes. It is the log's own unless it overlaps later batches.
     Named,
     Ambiguous,
     Foreign,
@@ -102,7 +103,8 @@ impl<'a> OriginSurvey<'a> {
         Self { segment, excluded: Vec::new(), budget: segment.len.saturating_mul(4).saturating_add(8 << 20) }
     }
 
-    /// Returns what is excluded from `position` on, in order. The log's own batches end there with `expected`.
+    /// Splits the segment from `position` on into runs, judges each, and returns the bytes that are not the log's.
+    /// `expected` is the offset after the batches before `position`.
     ///
     /// At position 0, the result is `None` as soon as the first run is proven. A healthy segment is not read twice.
     pub(super) fn run(mut self, source: &mut impl SegmentSource, position: u64, expected: Offset) -> Option<Origins> {
@@ -192,7 +194,8 @@ impl<'a> OriginSurvey<'a> {
             })
     }
 
-    /// Excludes the runs that are not the log's. No run is kept at the cost of one that is proven.
+    /// Builds the result from the judged runs. An `Own` run always stays. A `Named` run, or an ambiguous one that the
+    /// operator keeps, stays only if its offsets fit between `floor` and the next `Own` run. All others are excluded.
     fn settle(mut self, runs: &[(SurveyedRun, RunOrigin)], mut floor: Offset) -> Origins {
         let mut kept = Vec::new();
         let mut own = runs.iter().filter(|(_, origin)| *origin == RunOrigin::Own).map(|(run, _)| run).peekable();
@@ -372,7 +375,8 @@ impl<'a> OriginSurvey<'a> {
         }
     }
 
-    /// Returns the next run from `position`. One that ends by `records_end` is a value, and is excluded.
+    /// Returns the position and the first batch of the next run. A run that ends by `records_end`, within the records
+    /// of the damaged batch, is excluded as a record's value unless the index or the segment's end ties it to the log.
     fn next_run(
         &mut self,
         source: &mut impl SegmentSource,
@@ -426,8 +430,8 @@ impl<'a> OriginSurvey<'a> {
 
 /// Checks whether a valid batch may have its base offset from this log and its records from another one.
 ///
-/// A sector then starts before its checksum. The next two batches agree on lower offsets, or its leader epoch is too low
-/// and no batch follows.
+/// That needs a sector boundary in its header, before the checksum. The signs are that the next two batches continue
+/// each other at lower offsets, or that its leader epoch is too low and no batch follows.
 pub(super) fn is_spliced(
     source: &mut impl SegmentSource,
     segment: &SegmentContext,

@@ -2,7 +2,7 @@
 //!
 //! A valid checksum is not enough, because the value of a record can hold whole batches. A candidate must also fit the
 //! offsets and epochs around it, must not follow a length field that makes it a value, and must not be excluded by the
-//! [`OriginSurvey`]. A batch that was forged for this very place can still pass.
+//! *survey* (`OriginSurvey`), a pass that finds batches of other logs. A batch forged for this place can still pass.
 
 use std::ops::Range;
 
@@ -154,7 +154,8 @@ impl<'a> BatchSearch<'a> {
             runs.push(run);
         }
         let first = runs.into_iter().rev().reduce(|later, run| {
-            // Where the later run follows directly, its first base offset can be the wrong one. The walk decides that.
+            // Prefer the earlier run unless it overlaps the later one. Also prefer it if the overlap may come from a
+            // damaged base offset in the later run's first batch, which `BatchWalk` then judges.
             let is_lowered = run.end == later.position
                 && later.contiguous_end == later.first.next_offset()
                 && (run.end > run.position + run.first.size()
@@ -240,7 +241,7 @@ impl<'a> BatchSearch<'a> {
                 next.partition_leader_epoch >= header.partition_leader_epoch
                     && self.is_candidate(source, run.end, next, floor)
             });
-            // Random bytes match the length of some longer run too often. Such a run continues without a seam.
+            // The bytes before a run can spell its length by chance, so a longer run that goes on is no value.
             let continues = !is_first && next.is_some_and(|next| next.base_offset == floor.offset);
             if value_lens.contains(&(run.end - position)) && !continues {
                 return Err(run.end);

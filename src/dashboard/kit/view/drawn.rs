@@ -20,7 +20,7 @@ pub(crate) enum ClickTarget {
     Act(Action),
     /// Selects the row this far from the cursor, or opens the selected one.
     Row(isize),
-    /// Shows a row of a table that has no cursor in its pane. The row has this index and name.
+    /// Opens the row with this index and name in its own pane. It is for tables without a cursor, as on the overview.
     Listed(usize, String),
     /// Sorts by the column with this index and title.
     Column(usize, String),
@@ -32,7 +32,8 @@ impl ClickTarget {
     }
 }
 
-/// A change of the order of a table that sorts itself.
+/// A request to sort by the column this many places to the right, by the column with this index, or in reverse. It is
+/// for a *self-sorting* table, which the widget orders by its cell texts because the pane has no order of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Resort {
     Beside(isize),
@@ -63,7 +64,7 @@ pub(crate) struct Drawn {
     pub(crate) targets: Vec<(Rect, ClickTarget)>,
     pub(crate) table: Option<DrawnTable>,
     pub(crate) paging: Option<Paging>,
-    /// Where the first name without the shared prefix is.
+    /// Where the first topic name is drawn whose common prefix is replaced by `*`. The legend for `*` goes below it.
     pub(crate) first_abbreviation: Option<Position>,
     /// The changes of order that the next frame applies.
     pub(crate) resorts: Vec<Resort>,

@@ -11,10 +11,11 @@ use crate::present::explain;
 use crate::present::mirror::{FailoverLoss, FlowFigures, MirrorFlow, MirrorRead, MirrorState};
 use crate::terms::Order;
 
+/// Identifies a row by its names, so that the cursor finds it again after a new read. `MirrorItem` has its indexes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MirrorRow {
     Flow(FlowName),
-    /// A finding: its rule, its flow and its place.
+    /// A finding: the code of its rule, its flow, and what it is about.
     Lint(&'static str, Option<FlowName>, Option<String>),
     /// A partition of the source.
     Partition(String, i32),

@@ -40,7 +40,7 @@ pub(crate) fn failover(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Requests the checklist of the selected flow.
+/// Requests the list of steps for a failover of the selected flow. `files` says whether to write the offset files too.
 fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Effects) {
     let Some(Ok(world)) = &state.shown().mirror else {
         return read(state, effects);
@@ -74,6 +74,8 @@ pub(crate) fn move_by(state: &mut State, rows: isize) {
 }
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
+/// `C` shows the checklist, and `E` also writes the offset files. `f` opens the failover plan. On that page it sets the
+/// groups' offsets on the target cluster, or writes the offset files if that cluster has no known address.
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
     match (action, &state.view.mirror.page) {
         (Action::Choose('d'), _) => replicas::update::show_details(state, &details(state)),

@@ -11,18 +11,18 @@ use crate::plan::loss::{LossAccount, LossEntry};
 use crate::present::records::{WindowBatch, WindowRow};
 
 impl Viewer {
-    /// Returns the account whose records are marked.
+    /// Returns the losses to mark: those of the plan, or else those of the next startup.
     pub(crate) fn account<'a>(&'a self, state: &'a State) -> Option<&'a LossAccount> {
         self.plan_loss.as_ref().or(state.world.logs.start_loss())
     }
 
-    /// Returns the loss that includes a row.
+    /// Returns the loss that includes a row. If the plan aborts a transaction, only the rows of that producer are lost.
     pub(crate) fn loss_of<'a>(&'a self, state: &'a State, entry: &WindowRow) -> Option<&'a LossEntry> {
         let producer = entry.batch().and_then(WindowBatch::transaction);
         if self.aborted_producer().is_some_and(|aborted| Some(aborted) != producer) {
             return None;
         }
-        // A plan's account need not repeat the damage that the verdict has counted.
+        // A row without a batch is damaged bytes. A plan may not list those, so also search the startup's losses.
         let of_start = if entry.batch().is_none() { state.world.logs.start_loss() } else { None };
         let accounts = self.account(state).into_iter().chain(of_start);
         let mut losses = accounts.flat_map(|account| &account.entries);

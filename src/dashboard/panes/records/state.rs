@@ -23,15 +23,15 @@ pub(crate) struct Viewer {
     pub(crate) pane: PaneId,
     /// The dialogs from which it was opened. They return when it closes.
     pub(crate) covered: Vec<Overlay>,
-    /// The loss of the plan among them. Without one, the viewer marks the loss of a start.
+    /// What the plan in those dialogs would lose. Without a plan, the viewer marks what the next startup would lose.
     pub(crate) plan_loss: Option<LossAccount>,
     /// The index of the loss that the viewer went to last.
     pub(crate) loss_index: usize,
-    /// The rows at which Esc closes the viewer.
+    /// The grain with which the viewer was opened. Esc first returns to it, and then closes the viewer.
     pub(crate) top: Grain,
     pub(crate) page: Option<LoadedWindow>,
     pub(crate) cursor: usize,
-    /// The first line of the full record, while that is open.
+    /// The scroll position in the full view of one record; `None` while the table is shown.
     pub(crate) record: Option<usize>,
     /// The id and the purpose of the read that is in progress.
     pub(crate) reading: Option<(u64, WindowPurpose)>,
@@ -45,7 +45,7 @@ pub(crate) struct Viewer {
     pub(crate) commits: BTreeMap<String, Offset>,
 }
 
-/// An offset to go to, and where it comes from.
+/// An offset to go to: one that the operator typed, or the first offset of a loss.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Sought {
     Typed(Offset),
@@ -53,7 +53,7 @@ pub(crate) enum Sought {
 }
 
 impl Sought {
-    /// Returns a message if the row that was `found` is not the one.
+    /// Returns a message if `found`, the row at which the cursor has landed, does not have the offset.
     pub(crate) fn miss_text(self, found: &WindowRow) -> Option<String> {
         match self {
             Self::Typed(offset) if !(found.first..=found.last).contains(&offset) => Some(format!(
@@ -78,7 +78,7 @@ pub(crate) struct LoadedWindow {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WindowPurpose {
-    /// The cursor nears the edge of the window, or its record is opened.
+    /// The window is read again around the cursor, which stays on its row. After a jump or a search, it moves.
     Scroll(Grain),
     Jump(Grain),
     Search,

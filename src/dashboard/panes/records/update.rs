@@ -109,7 +109,8 @@ pub(crate) fn open_selected(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Opens the selected finding at its records, or the selected segment at its `rows`. Returns `false` on any other row.
+/// Opens the viewer at the finding or segment under the pane's cursor, and returns `false` on any other row. `rows` is
+/// the grain for a segment of the Recovery or Segments pane. Everything else opens as records.
 pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) -> bool {
     let Some((partition, offset, grain)) = selected_place(state, rows) else {
         return false;
@@ -295,7 +296,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         }
         (Action::Enter | Action::Choose('d'), None) => {
             if viewer.selected().and_then(WindowRow::batch).is_some() {
-                // Only the anchor of a window has its whole value.
+                // Read the window again at this record, because only the anchor's value is loaded in full.
                 viewer.record = Some(0);
                 go(state, here, WindowPurpose::Scroll(grain));
             }
@@ -329,7 +330,8 @@ fn move_by(viewer: &mut Viewer, rows: isize) -> Option<Offset> {
     (is_due && viewer.reading.is_none()).then_some(selected.first)
 }
 
-/// Handles the actions that do not move in the window.
+/// Handles the actions other than moves. `here` is the offset under the cursor. An action that the last arms do not
+/// list closes the viewer, and is then left to the shared keys.
 fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Effects) -> bool {
     let Some(viewer) = &mut state.view.viewer else {
         return false;

@@ -55,6 +55,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         Action::Choose(FOLD_KEY) => state.view.segments.toggle_fold(),
         Action::Back => return cancel_open_key_read(state, effects),
         Action::Choose('d') => open_settings(state),
+        // `f` opens the plan for the first advised step that has one. Otherwise both keys list the advice.
         Action::Choose(key @ ('C' | 'f')) => {
             let Some((name, found)) = text::selected(state) else {
                 return false;
@@ -184,7 +185,7 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
     effects.push(Effect::ReadRetention);
 }
 
-/// Follows a new listing of the log dirs, which also comes after each applied plan.
+/// Reads the facts after a new listing of the log dirs (as after each applied plan), unless they are still current.
 pub(crate) fn on_listed(state: &mut State, effects: &mut Effects) {
     let ended = state.view.segments.last_read.ended;
     let is_fresh = ended.is_some_and(|at| state.now.0.saturating_sub(at.0) < FRESH_MS);
@@ -336,7 +337,7 @@ pub(crate) fn on_key_result(state: &mut State, id: u64, result: Result<KeyBytes,
 }
 
 impl State {
-    /// Gives the segment map what the other panes and the open plan know.
+    /// Rebuilds the marks if the scan results, the startup's losses or the open plan have changed.
     pub(crate) fn refresh_marks(&mut self) {
         let world = self.shown();
         let is_stopped = world.is_broker_down() && world.is_starting().is_none();

@@ -63,10 +63,10 @@ pub(crate) fn signed_bytes(bytes: i64) -> String {
     format!("{sign}{}", text::bytes(bytes.unsigned_abs()))
 }
 
-/// Returns the newest projection for the volume of `row`, with the newest space.
+/// Returns the *projection* for the volume of `row` (when it is full, and what fills it), with the newest free space.
 pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
     let space = row.facts.space?;
-    // The last writes before a stop say nothing about a log dir that is served again.
+    // A projection made while Kafka was not writing here (not `is_served`) is used only as long as that still holds.
     let is_idle = state.shown().is_broker_down() || row.is_exhausted() || row.state == LogDirState::Offline;
     Some(match state.view.volumes.loads.of(row).filter(|known| known.is_served || is_idle) {
         Some(known) => Pressure { space, ..known.clone() },
@@ -80,7 +80,8 @@ pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a Volu
     (!state.shown().is_broker_down() && !row.is_exhausted()).then_some(&*known.forecast)
 }
 
-/// Returns how many seconds of the future a chart needs to show the outlook.
+/// Returns the seconds of the future that the chart shows: 1.5 times the time until the usage reaches its forecast
+/// level, or else as far as the forecast holds. It is rounded up to a round number of minutes or days.
 pub(crate) fn future_span(forecast: &VolumeForecast) -> u64 {
     let needed = forecast.outlook.level().map_or(forecast.view_s, |(_, seconds)| seconds / 2 * 3);
     let steps = [1, 2, 5, 10, 20, 30, 60, 120, 240, 360, 720, 1_440, 2_880].map(|minutes| minutes * 60);

@@ -128,12 +128,13 @@ pub(crate) fn on_walk_begun(state: &mut State) {
     state.view.volumes.past.get_or_insert_default();
 }
 
+/// Takes the last day of each volume's growth, as estimated from its segments.
 pub(crate) fn on_past(state: &mut State, past: Vec<Past>) {
     state.view.volumes.past = Some(past);
     join_writes(state);
 }
 
-/// Gives the partitions of the last walk their writes. The next sample of the space derives the trend from them.
+/// Copies the bytes recently written to each partition into the last walk. The next sample derives a trend from them.
 fn join_writes(state: &mut State) {
     if let Some(facts) = &mut state.world.volumes {
         for row in &mut Arc::make_mut(facts).report.rows {
@@ -175,7 +176,7 @@ pub(crate) fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf
     };
     let report = &mut Arc::make_mut(facts).report;
     let rows = std::mem::take(&mut report.rows);
-    // Only a count of the files can show whose files grew.
+    // Keep the bytes of other files (`foreign`) from the last walk, because a sample cannot show whose files grew.
     let other_bytes: Vec<Option<u64>> = rows.iter().map(|row| row.foreign).collect();
     let mut walked: Vec<_> = rows.into_iter().map(|row| row.facts).collect();
     for facts in &mut walked {

@@ -48,7 +48,7 @@ pub struct LogTable {
 }
 
 impl LogTable {
-    /// Notes that rows changed, so that the next refresh sorts them again.
+    /// Marks the rows as stale, so that the next `refresh` sorts them again.
     pub(crate) fn touch(&mut self) {
         self.is_fresh = false;
     }
@@ -287,6 +287,7 @@ pub(crate) struct Digest {
     pub(crate) healthy: PartitionTally,
     /// The partitions of [`RecoveryRow::Minor`].
     pub(crate) unread_minor: PartitionTally,
+    /// The partitions of which Kafka would delete valid records, and for which no repair is chosen yet.
     pub(crate) undecided: Vec<LogId>,
     /// The findings about log dirs and the host that block startup or lose data.
     pub(crate) host_problems: u64,
@@ -362,7 +363,8 @@ fn with_findings(logs: &Logs, rows: &[&PartitionRow], is_by_urgency: bool) -> Ve
     };
     let mut rest = rows.iter().peekable();
     let mut entries = Vec::with_capacity(rows.len());
-    // A long list of findings must not push the progress bars off the screen.
+    // Each tuple puts the findings of a severity with the indexes in `range` before the first row of status `before`.
+    // Only a few losses precede the rows in progress, so that a long list does not push their bars off the screen.
     for (severity, before, range) in [
         (Severity::Fatal, RowStatus::NeedsDecision, 0..usize::MAX),
         (Severity::Loss, RowStatus::InProgress, 0..MAX_ABOVE_PROGRESS),

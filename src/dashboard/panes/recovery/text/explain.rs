@@ -230,7 +230,7 @@ fn decision(state: &State, row: &PartitionRow, ask: &LossDecision) -> Vec<Labell
     let text = format!("Kafka would {verb} {amount} at startup.");
     let mut notes = vec![LabelledNote::plain(text).with(super::loss_urgency(logs, row))];
     notes.extend(options(state.shown(), row));
-    // The operator can quarantine an undamaged replica too, and there is then no reason to show.
+    // Skip the reason if the operator has chosen to quarantine (`SetAside`) a replica that has no damage.
     if (ask.decided, ask.reason) != (OnLoss::SetAside, crate::plan::LossReason::NotLoaded) {
         notes.push(LabelledNote::new("Reason", sentence(ask_reason(ask.reason))));
     }

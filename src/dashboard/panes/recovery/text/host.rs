@@ -72,7 +72,7 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<LabelledNote> {
     let warnings = total.count(RowStatus::Warning) + digest.host_warnings;
     match total.count(RowStatus::ToTrim) {
         _ if total.partitions == 0 => None,
-        // The cost of a crash shows the age of the saved scan.
+        // The box about recovery after a crash already shows the age of the saved scan, so "not scanned" is left out.
         _ if unread == total.partitions && !world.logs.check.crash_costs.is_empty() => None,
         _ if unread == total.partitions => Some(LabelledNote::plain("not scanned")),
         _ if unread > 0 => Some(LabelledNote::plain(format!("{} not scanned", text::count(unread)))),
@@ -162,7 +162,7 @@ pub(crate) fn result(logs: &Logs, row: &PartitionRow, meter: Option<Meter>) -> S
     }
 }
 
-/// Names what will finish last, with the time left. That of a startup is in the verdict.
+/// Returns a text such as "Slowest: orders-1, 2 min left". During a startup, the header has the time instead.
 ///
 /// While partitions wait for a thread, those in progress do not decide the end, so it names a log dir.
 pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
@@ -286,7 +286,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
     }
     let scan = world.work.as_ref();
     let scan = scan.filter(|work| matches!(work.kind, WorkKind::Scan | WorkKind::Verify));
-    // The progress also counts the bytes that a saved scan has spared.
+    // Give the size and the rate only if no saved result was reused, because the progress also counts reused bytes.
     let has_read_all = world.logs.report().is_none_or(|report| !report.saved_scan.was_trusted());
     let text = match (scan.filter(|work| has_read_all && work.progress.bytes().0 > 0), world.logs.scanned_at) {
         (Some(work), _) => {
@@ -366,6 +366,8 @@ fn failure(state: &State, end: &StartupEnd, description: &str) -> Vec<LabelledNo
     notes
 }
 
+/// Returns the warnings about a startup in progress: what may kill it and when, a crash loop, and the first retention
+/// pass.
 fn risks(state: &State, startup: &WatchedStartup) -> Vec<LabelledNote> {
     let check = state.shown().logs.startup_check();
     let bytes = check.and_then(|check| check.offline_read_bytes);
@@ -526,7 +528,7 @@ fn startup_facts(state: &State, startup: &WatchedStartup) -> Vec<LabelledNote> {
     let zone = &state.setup.zone;
     let mut notes = Vec::new();
     let left = report.progress.and_then(|progress| progress.left);
-    // The verdict gives the time. Its range and its end are shown on request.
+    // The header already has the time left of a startup, so this longer form is then shown only on the Broker page.
     let is_wanted = state.view.table.page == Some(RecoveryPage::Broker) || !HostVerdict::of(state).is(Label::Starting);
     if is_wanted
         && startup.has_logs_to_load()

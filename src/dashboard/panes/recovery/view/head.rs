@@ -53,7 +53,7 @@ pub(super) enum Trend {
     Separate,
 }
 
-/// The lines that fit into a given height.
+/// The *head*: the lines about the whole host above the table of partitions, as many as fit into a given height.
 pub(super) struct Head {
     phases: Option<Line<'static>>,
     bars: u16,
@@ -261,7 +261,8 @@ pub(super) fn render_bars(world: &World, digest: &Digest, theme: &Theme, area: R
         TableRow::new(cells)
     };
     let mut columns = vec![Column::name(""), Column::flexible("", MIN_BAR, MAX_BAR)];
-    // A bar keeps a useful length, so the columns are chosen by the width and not by what still fits.
+    // `orders` has an entry for each text column after the bar: 0 always stays, and the highest is dropped first. The
+    // columns are chosen by the screen width, so that the bar keeps a useful length.
     let orders: &[u8] = match (activity, area.width) {
         (Some(_), ..60) => &[0, 1, 2],
         (Some(_), 90..) if !is_startup => &[0, 1, 2, 3, 4],

@@ -281,7 +281,8 @@ fn selected(state: &State) -> Option<(String, Vec<LabelledNote>)> {
     })
 }
 
-/// Returns the boxes under the table. On a narrow screen, a threat to the startup takes the place of a harmless row.
+/// Returns the text boxes under the table: one for the selected row (or for the cost of a crash, if the row is healthy)
+/// and one for the broker. A narrow screen gets only the first, unless the startup has alerts and the row no problem.
 fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
     let row_box = selected(state).map(|(title, text)| {
         let hint = needs_decision(state).then(|| Span::styled("R Choose a repair", theme.key));

@@ -67,7 +67,8 @@ fn table_height(state: &State) -> u16 {
     rows.saturating_add(rows.min(1))
 }
 
-/// What fills the lines below the rows that have a result.
+/// What fills the lines below the table: the names of the other partitions, or for a running broker the partitions that
+/// Kafka would take longest to recover after a crash.
 enum Filler<'a> {
     Names(Grid<'a>),
     CrashCost(&'a State),
@@ -204,7 +205,7 @@ fn sentences(state: &State) -> Vec<LabelledNote> {
     let digest = &state.view.table.digest;
     let slowest = host::slowest_text(world, digest).map(LabelledNote::plain);
     let mut status = host::status(world, digest, state.now);
-    // The header shows what is going on, and a notice the result of a job until it is dismissed.
+    // Once all is scanned, keep only colored sentences that the header (work in progress) or a notice does not repeat.
     let is_unscanned = digest.total.count(RowStatus::NotScanned) > 0 && world.running().is_none();
     status.retain(|note| {
         is_unscanned

@@ -152,7 +152,7 @@ pub struct ReplicaTable {
     pub sort: Sort<ReplicaColumn>,
     /// The filter on partition names.
     pub filter: Filter,
-    /// Estimates the samples of a recording, which may come from a release that measured each replica alone.
+    /// Computes the catch-up estimates again for the samples of a recording, which an older krescue may have made.
     pub(crate) replayed: BacklogMeter,
     page: ReplicaPage,
     /// The broker that the user selected.

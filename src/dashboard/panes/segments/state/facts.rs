@@ -36,6 +36,7 @@ pub enum MapScale {
     Time,
 }
 
+/// A row of the host map by its index, which is valid only until the next read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum HostRow {
     /// A topic, by its index in [`Judged::topics`].
@@ -51,6 +52,7 @@ pub enum HostKey {
     Log(LogKey),
 }
 
+/// What retention does with the partitions of the host under one set of retention settings.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Judged {
     /// The verdicts on each partition, in the order of the facts.

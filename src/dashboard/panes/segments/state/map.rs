@@ -43,6 +43,8 @@ impl SegmentMap {
         let Some(last_column) = width.checked_sub(1) else {
             return Self::default();
         };
+        // `least` is the columns that each segment gets for certain, and `border` is how many of them stay blank.
+        // `fixed` sums those below, and `scaled` the share of the `spare` columns that the segments so far have earned.
         let (least, border) = match u16::try_from(count) {
             Ok(count) if count <= width.div_ceil(2) => (2, 1),
             Ok(count) if count <= width => (1, 0),
@@ -193,6 +195,7 @@ pub(crate) struct SegmentMark {
 }
 
 impl SegmentMark {
+    /// Returns the mark for records that the next startup deletes; `None` for a loss with another cause.
     fn of_start(entry: &LossEntry) -> Option<Self> {
         let kind = match (entry.cause, entry.state) {
             (LossCause::StartupRecovery, _) | (LossCause::AlreadyLost, RecordState::Incomplete) => {
@@ -236,7 +239,8 @@ impl SegmentMark {
         Some(Self { kind, first, end: Some(end), is_loss: finding.survives_startup() })
     }
 
-    /// Returns the offset after the range; `None` if it reaches the end of the log.
+    /// Returns the offset after the range; `None` if it reaches the end of the log. Retention deletes only whole
+    /// segments, so the end of such a plan is rounded down to a segment's base offset.
     pub(crate) fn end(&self, log: &LogFacts) -> Option<Offset> {
         let end = self.end?;
         if self.kind != (MarkKind::Plan { is_by_segment: true }) || log.log_end_offset.is_some_and(|last| last <= end) {
@@ -272,7 +276,7 @@ impl SegmentMark {
 #[derive(Debug, Default)]
 pub(crate) struct OpenPlan<'a> {
     pub(crate) loss: LossAccount,
-    /// The partitions that the plan recovers, so that its account replaces that of Kafka's recovery.
+    /// The partitions that the plan recovers. For them, the plan's losses replace those of Kafka's own recovery.
     pub(crate) recovered: BTreeSet<&'a str>,
     /// Whether it changes the settings of topics.
     pub(crate) changes_retention: bool,
@@ -283,7 +287,7 @@ pub(crate) struct OpenPlan<'a> {
 pub(crate) struct SegmentMarks(BTreeMap<String, Vec<SegmentMark>>);
 
 impl SegmentMarks {
-    /// Collects the marks from the scanned rows, and from the loss accounts of the verdict and of the open plan.
+    /// Collects the marks from what the next startup (`start`) and the open plan would lose, and from the findings.
     pub(crate) fn new(logs: &Logs, start: Option<&LossAccount>, plan: &OpenPlan<'_>) -> Self {
         let mut all = BTreeMap::<String, Vec<SegmentMark>>::new();
         let mut add = |name: &str, mark: Option<SegmentMark>| {
@@ -312,7 +316,7 @@ impl SegmentMarks {
                 add(&row.dir_name, SegmentMark::of_finding(finding, &row.findings, dir.path.clone()));
             }
         }
-        // A scan sees no gap between the segments that it does not read. The rules find those.
+        // Missing segments come from the preflight report, because a scan sees no gap between segments that it skips.
         let problems = logs.report().into_iter().flat_map(|report| &report.problems);
         for gap in problems.filter(|problem| problem.finding.code == FindingCode::SegmentMissing) {
             if let (Some(name), Some(dir), Some(_)) = (&gap.partition, &gap.dir, &gap.finding.file) {

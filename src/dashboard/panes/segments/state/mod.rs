@@ -1,8 +1,9 @@
 //! The state of the Segments pane: the verdicts on what was read, the selection, the retention form, and the reads of a
 //! compacted partition's keys.
 //!
-//! The *host map* lists topics or partitions. An *outlook* is what retention does with all segments, under the current
-//! settings or under the limits that the operator *tries* in the form. *Marks* show damage and planned deletions.
+//! The *host map* lists topics or partitions. The *facts* are the segments and settings that were read, and an
+//! *outlook* is what retention does with them, under the current settings or under the `retention.ms` and
+//! `retention.bytes` (the *limits*) that the operator *tries* in the form. *Marks* show damage and planned deletions.
 
 pub(crate) mod facts;
 pub(crate) mod map;
@@ -54,7 +55,7 @@ pub struct SegmentsView {
     /// Hides the rows of the host map that do not match.
     pub(crate) filter: Filter,
     pub(crate) form: Option<RetentionForm>,
-    /// The form that was closed with Enter. Its limits stay available to `:shorten`, but leave the map.
+    /// The form that was closed with Enter. `:shorten` can still use its limits, but the map no longer previews them.
     pub(crate) submitted: Option<RetentionForm>,
     pub(crate) last_read: LastRead,
     pub(crate) keys: KeyReads,
@@ -62,7 +63,7 @@ pub struct SegmentsView {
     pub(crate) backup_place: Option<BackupVolume>,
     facts: Option<Arc<RetentionFacts>>,
     pub(super) marks: SegmentMarks,
-    /// Whether the marks include the loss of a start, and the hash of the plan that they include.
+    /// What `marks` was built for: whether it includes what the next startup deletes, and the hash of the open plan.
     pub(crate) marked_for: (bool, Option<String>),
     /// The topics that fill a volume.
     growing: BTreeSet<String>,
@@ -77,6 +78,7 @@ pub struct SegmentsView {
 }
 
 impl SegmentsView {
+    /// Makes the next `refresh` rebuild the outlook and the rows.
     pub(crate) fn touch(&mut self) {
         self.is_stale = true;
     }

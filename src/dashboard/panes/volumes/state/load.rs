@@ -11,7 +11,7 @@ use crate::plan::volumes::{
 };
 use crate::terms::Timestamp;
 
-/// The projection is renewed this many times in the time that the volume may have left.
+/// A new walk is due after 1/N of the time until the volume is full.
 const RENEWALS: u64 = 100;
 /// The free space is compared with the projection over this many seconds.
 const COMPARED_SECONDS: f64 = 10.0;
@@ -64,7 +64,7 @@ impl Loads {
         self.provisional.clear();
     }
 
-    /// Takes the space in `report` as a new sample of a running broker.
+    /// Records the used space in `report` as a sample. A volume without a projection gets one from its samples alone.
     pub(crate) fn note(&mut self, report: &VolumeReport) {
         // After the clock was set back, no later projection would count as newer.
         self.pressures.retain(|pressure| pressure.at.0.saturating_sub(report.at.0) < 60_000);
@@ -81,7 +81,7 @@ impl Loads {
         }
     }
 
-    /// Takes a recorded walk. A recording has no samples, only the trend that they gave.
+    /// Does the same as `note` for a recording. That holds only a growth rate, so earlier samples are made up from it.
     pub(crate) fn note_recorded(&mut self, report: &VolumeReport) {
         self.used.clear();
         for row in &report.rows {
@@ -117,6 +117,7 @@ impl Loads {
             let known = self.pressures.iter().find(|pressure| pressure.holds(dir))?;
             let free = known.space.free;
             let rate = used.rate(COMPARED_SECONDS);
+            // The time until full at the measured rate, if that is over twice the rate that the projection assumed.
             let unexpected = if rate / 2 > known.bytes_per_s() { free.checked_div(rate) } else { None };
             let times = [unexpected, known.projection.lasts_under_new_writes(), known.forecast.sustained.lasts(free)];
             let pauses = times
@@ -127,7 +128,7 @@ impl Loads {
             let is_busy = known.incoming > 0 || known.time_left().is_some();
             pauses.chain(is_busy.then_some(MAX_BUSY_PAUSE)).min()
         };
-        // The projections from before a start say nothing about the running broker.
+        // Walk at once if the broker is running but all projections were made while it was stopped (not `is_served`).
         let has_started =
             !self.used.is_empty() && self.pressures.iter().map(|pressure| pressure.is_served).max() == Some(false);
         self.used.iter().filter_map(pause).chain(has_started.then_some(0)).min()

@@ -67,10 +67,11 @@ pub struct VolumesView {
     pub(crate) polling: Polling,
     pub(crate) samples: Samples,
     pub(crate) loads: Loads,
-    /// The last day of each volume. It is empty until the first walk has read it, and `None` in a replay.
+    /// The growth of each volume over the last day, estimated from its segments. It is `None` in a replay.
     pub(crate) past: Option<Vec<Past>>,
     /// The used bytes of the volume of each log dir when its files were counted.
     pub(crate) counted: BTreeMap<PathBuf, u64>,
+    /// The bytes of stale files in each log dir that are proved safe to delete.
     pub(crate) reclaimable: BTreeMap<PathBuf, u64>,
     /// Whether samples keep the count of the files current.
     pub(crate) is_sampled: bool,
@@ -104,7 +105,7 @@ impl VolumesView {
         self.outdated = self.outdated.max(Outdated::Space);
     }
 
-    /// Follows a sample. Kafka may have deleted the stale files that were proved safe to delete.
+    /// Lowers `reclaimable` to the stale files that still exist after a sample, because Kafka may have deleted some.
     pub(crate) fn on_sampled(&mut self, report: &VolumeReport) {
         for row in &report.rows {
             if let Some(proved) = self.reclaimable.get_mut(&row.facts.dir) {
@@ -115,7 +116,7 @@ impl VolumesView {
         self.touch();
     }
 
-    /// Gives the partitions of a log dir the writes that the projection has found.
+    /// Copies the bytes recently written to each partition from `past` into `facts`.
     pub(crate) fn add_writes(&self, facts: &mut VolumeFacts) {
         if let Some(past) = &self.past {
             Past::add_writes(past, facts);
@@ -467,7 +468,8 @@ impl MarkedItem {
         self.log_dir == log_dir && path.starts_with(&self.path)
     }
 
-    /// Checks whether the item contains all files that `remedy` deletes. `real_dir` is the log dir without links.
+    /// Checks whether the item contains all files that `remedy`, one way to free space, deletes. Only backups and files
+    /// that are not Kafka's can match. `real_dir` is the log dir with its symbolic links resolved.
     pub(crate) fn contains_remedy(&self, remedy: &Remedy, real_dir: &Path) -> bool {
         let path = match &remedy.action {
             RemedyAction::Backup { dir, .. } => dir.clone(),
@@ -480,7 +482,8 @@ impl MarkedItem {
         match self.path.last() {
             Some(UsageKey::Entry(name)) => {
                 let marked = real_dir.join(name);
-                // A directory above the log dir is shown without it.
+                // A marked parent of the log dir does not cover the log dir's own files, as its row does not count
+                // them.
                 path.starts_with(&marked) && path.starts_with(real_dir) == marked.starts_with(real_dir)
             }
             last => last == Some(&OTHER_FILES),
