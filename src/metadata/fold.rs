@@ -86,6 +86,7 @@ impl fmt::Display for FoldFinding {
     }
 }
 
+/// A replay in progress: the image so far, the records of any open transaction, and the anomalies that were found.
 #[derive(Debug, Clone, Default)]
 pub struct ImageFold {
     pub(super) image: MetadataImage,

@@ -369,7 +369,8 @@ impl MetadataImage {
         let partition = topic.partitions.get_mut(record.partition)?;
         partition.partition_epoch = partition.partition_epoch.wrapping_add(1);
         if let Some(isr) = record.isr {
-            // The end of a reassignment removes healthy replicas.
+            // Count the followers that leave the ISR, unless the replicas change too: a reassignment removes healthy
+            // ones.
             if record.replicas.is_none() {
                 self.isr_exits.change(name, record.partition, &partition.isr, &isr, self.timestamp);
             }
@@ -378,6 +379,7 @@ impl MetadataImage {
         if let Some(leader) = record.leader {
             partition.leader = some_broker(leader);
             partition.leader_epoch = LeaderEpoch(partition.leader_epoch.0.wrapping_add(1));
+            // With a new leader, each follower outside the ISR has a new chance to join it. Note the time.
             for follower in partition.replicas.iter().filter(|broker| !partition.isr.contains(broker)) {
                 self.isr_exits.add_chance(*follower, self.timestamp);
             }
@@ -406,7 +408,7 @@ impl MetadataImage {
             log_dirs: record.log_dirs,
             endpoints: record.endpoints,
         };
-        // A snapshot repeats each registration, and a running broker may renew its own.
+        // Forget a broker's ISR exits only if its process is new. The same process may register again.
         let before = self.brokers.insert(record.broker_id, broker);
         if before.is_some_and(|old| old.incarnation_id != record.incarnation_id) {
             self.isr_exits.forget(record.broker_id);

@@ -14,6 +14,8 @@ pub(crate) const REPLICA_FETCH_MAX_BYTES: &str = "replica.fetch.max.bytes";
 /// The result of [`min_segment_bytes`] for Kafka's defaults, which is the default of `max.message.bytes`.
 pub(crate) const DEFAULT_MIN_SEGMENT_BYTES: u64 = 1_048_588;
 
+/// The *level* that sets a value. From the highest precedence down, they are the topic, this broker's dynamic config,
+/// the dynamic default of all brokers, `server.properties` (`Static`) and Kafka's default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConfigSource {
     Topic,

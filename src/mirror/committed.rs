@@ -183,8 +183,9 @@ impl TransactionFilter {
         self.waiting.entry(producer).or_default().push(record);
     }
 
-    /// Ends a transaction. Its buffered records are emitted after a commit, and also after an indexed abort: they are
-    /// then outside the aborted range.
+    /// Ends a producer's transaction, and emits its buffered records after a commit. It also emits them if the
+    /// transaction index lists this abort: `is_aborted` kept the aborted range out of the buffer, so these are outside
+    /// it.
     fn on_marker(
         &mut self,
         producer: ProducerId,

@@ -1,8 +1,10 @@
 //! Lists what to read about a flow's copying once the flows are known, and holds the evidence that comes back. A *flow*
 //! copies one cluster to another, and a *remote partition* is a copy on the target.
 //!
-//! The source shows the first uncopied records. The batches of a remote partition show who wrote them, and whether the
-//! source has the same records.
+//! On the source, krescue reads the first record that is not copied yet. On the target, it reads the batches of each
+//! remote partition to find producers other than MirrorMaker 2. A *sync* pairs a record's offsets on the source
+//! (upstream) and the target (downstream). An *excess* is more offsets between two syncs on the target than on the
+//! source.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,9 +1,10 @@
 //! Finds the mirrors that copy a cluster's topics, and how far each has copied them, so that a plan can warn before it
 //! deletes records that are not copied yet. A *mirror* is the target cluster of a MirrorMaker 2 flow.
 //!
-//! The progress comes from the offset syncs stored on that cluster. With `offset-syncs.topic.location=target`
-//! (KIP-716), the source has no record of how far it is copied. The only trace of such a [`HiddenMirror`] is the worker
-//! of the reverse flow, which runs at least for heartbeats.
+//! The progress comes from the *offset syncs*, which pair a record's offsets on both clusters and are normally stored
+//! on the source. With `offset-syncs.topic.location=target` (KIP-716), the source has no record of how far it is
+//! copied. The only trace of such a [`HiddenMirror`] is the worker of the reverse flow, which runs at least for
+//! heartbeats.
 
 use std::collections::BTreeSet;
 

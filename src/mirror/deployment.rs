@@ -90,7 +90,7 @@ impl Deployment {
     }
 }
 
-/// Returns the assignment of a connector's `key` and its place, to follow the word "set".
+/// Says how and where to set `key` in this deployment, to follow the word "set": `a->b.tasks.max = 4`.
 pub(super) fn setting(flow: &Flow, key: &str, value: impl std::fmt::Display) -> String {
     let places = |name: fn(MirrorConnector) -> &'static str, joint: &str| {
         if MirrorConnector::must_agree_on(key) {

@@ -192,7 +192,7 @@ pub struct MirrorLogFacts {
     pub log_end_offset: Offset,
     /// The largest timestamp of the last batch, or of the whole partition on a running cluster; `None` if it is empty.
     pub newest_timestamp: Option<Timestamp>,
-    /// The folded records, for an internal topic.
+    /// For an internal topic, its *folded* records: the last value of each key.
     pub content: Option<InternalTopicContent>,
 }
 
@@ -347,7 +347,8 @@ impl MirrorClusterFacts {
         }
     }
 
-    /// Returns the positions of the flow from `source`. Finding them visits every log, so do it once for many lookups.
+    /// Returns Connect's source offsets for the flow from `source`: the last copied offset of each partition. Finding
+    /// them visits every log, so do it once for many lookups.
     pub(super) fn positions_of(&self, source: &str) -> Positions<'_> {
         let found = self.all_folded().filter_map(|(_, folded)| match folded {
             Folded::Positions(positions) => positions.get(source),

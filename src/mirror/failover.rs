@@ -204,9 +204,11 @@ fn position(
     // A checkpoint past the group's last commit predates a rewind.
     let stale = checkpoint.zip(upstream).is_some_and(|(checkpoint, (commit, _))| checkpoint.upstream > commit);
     let mut candidates: Vec<(Offset, PositionSource)> = vec![];
+    // `trusted` is the group's commit on the target, unless a reset of the target has made it meaningless.
     let mut trusted = target_commit;
     if let Some(reset) = syncs.and_then(PartitionSyncs::last_reset) {
-        // MirrorMaker 2 keeps translating with the old syncs, so even a newer checkpoint may skip records.
+        // The target was truncated or recreated, so use only the syncs since then. MirrorMaker 2 keeps translating with
+        // the old syncs, so even a newer checkpoint may skip records.
         notes.push(PositionNote::TargetReset);
         let at = by_all_syncs(syncs, newest).unwrap_or(Offset::ZERO);
         candidates.push((at, PositionSource::AllSyncs));
@@ -229,6 +231,7 @@ fn position(
     let best = candidates.into_iter().max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
     let chosen = match (trusted, best) {
         (Some(commit), _) if notes.contains(&PositionNote::Active) => Some((commit, PositionSource::TargetCommit)),
+        // The target commit is ahead of what the group is known to have read on the source, so it would skip records.
         (Some(commit), Some(best)) if commit > best.0 && (rewound || upstream.is_some()) => {
             notes.push(if rewound { PositionNote::Rewound } else { PositionNote::TargetAhead });
             Some(best)

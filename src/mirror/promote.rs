@@ -383,7 +383,8 @@ fn own_topics<'a>(facts: &'a MirrorFacts, flow: &Flow) -> Vec<&'a str> {
     topics
 }
 
-/// Returns the step that sets up the reverse flow.
+/// Returns the failback step. It lists the settings that the reverse flow (`TARGET->SOURCE`) still needs in order to
+/// copy back what producers write to the target after the failover.
 fn failback_step(facts: &MirrorFacts, flow: &Flow, status: &FlowStatus, positions: &[FailoverPosition]) -> PromoteStep {
     let FlowName { source, target } = &flow.name;
     let name = FlowName::new(target, source);
@@ -462,7 +463,8 @@ fn topics_value(reverse: Option<&Flow>, written: &BTreeSet<&str>) -> Option<Stri
     Some(items.join(", "))
 }
 
-/// Describes what groups must read on the source after failing back.
+/// Describes what groups must read on the source after failing back: the records that were never copied, the returning
+/// records under their new topic names, and how many offsets each group reads a second time.
 fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPosition]) -> Vec<String> {
     let FlowName { source, target } = &flow.name;
     let (behind, unknown) = status.behind();

@@ -159,7 +159,7 @@ impl MirrorProperties {
             let lost_backslash = loses_backslash(&lines, entry.line);
             by_key.insert(&entry.key, MirrorProperty { key, value, line: entry.line, earlier_lines, lost_backslash });
         }
-        // A hidden key has another place in the order.
+        // Sort again, because `masked` may have replaced a key, and `get` does a binary search.
         let mut properties: Vec<MirrorProperty> = by_key.into_values().collect();
         properties.order_by(|a, b| a.key.cmp(&b.key));
         Self { file: file.into(), properties }
@@ -307,7 +307,7 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
         };
         return (key, value);
     }
-    // A line of a PEM key that has lost its backslash is read as a key.
+    // Hide a key that does not look like a setting. It may be a line of a PEM key that has lost its backslash.
     if !key.contains('.') && !key.bytes().all(|byte| byte.is_ascii_lowercase()) {
         return (HIDDEN.to_owned(), HIDDEN.to_owned());
     }
@@ -315,6 +315,7 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
     (key, value)
 }
 
+/// Returns `value` as it is for a key that krescue evaluates, with any harmless prefix. Other values may be hidden.
 fn shown_value<'a>(key: &'a str, value: &'a str) -> &'a str {
     let mut prefixes = FLOW_KEYS.iter().copied().chain(MODEL_KEYS).filter_map(|known| key.strip_suffix(known));
     if prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.') && !may_hold_secret(prefix)) {

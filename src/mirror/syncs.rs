@@ -321,7 +321,9 @@ impl SyncStore {
     }
 }
 
-/// Puts the newest sync into slot 0, and shifts the displaced syncs by Kafka's rules.
+/// Puts the newest sync into slot 0, and shifts the displaced syncs by Kafka's rules. Neighboring slots must hold syncs
+/// that are `near` enough to translate well, and `far` enough apart to be worth a slot each. The first loop chooses the
+/// new sync of each slot that breaks the `near` rule, and the second loop moves them.
 fn insert_newest(slots: &mut [Slot; SLOTS], newest: Slot, thinning: Thinning) {
     // The slot that each slot's new sync comes from, or `None` for the newest. It is always an earlier slot, so the
     // moves run backwards.
@@ -348,6 +350,8 @@ fn insert_newest(slots: &mut [Slot; SLOTS], newest: Slot, thinning: Thinning) {
         if thinning == Thinning::Neighbour {
             cursor = k - 1;
         }
+        // Look among the earlier slots for a displaced sync that fits slot `k`. One is `dead` if it is too close to
+        // `before`, the new sync of slot `k - 1`, or if the next slot holds it too. Otherwise `candidate` stays.
         while let Some(&[offered, next]) = slots.get(cursor..cursor + 2) {
             let is_far = far(before, offered, k - 1);
             let dead = !is_far || next.record == offered.record;

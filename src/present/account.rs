@@ -1,9 +1,10 @@
-//! The text of a *loss account*: the list of records that are lost or will be. Each entry has a partition and a cause,
-//! such as a plan or Kafka's next startup. Every statement about lost records comes from here.
+//! The text of a *loss account*: the list of records that are lost or will be. Each entry is an offset range of one
+//! partition with a cause, such as a plan or Kafka's next startup. Every statement about lost records comes from here.
+//! An entry's other copies are *proved* if another broker is known to keep the records, so that Kafka refetches them.
 //!
-//! An account has a long form, a brief form for a dialog that has the long form behind a key, and the short statements
-//! that a verdict or a result is made of. The text names the consumer groups that notice a loss, says when Kafka begins
-//! to delete by a lower limit, and words what may be claimed about a plan's loss.
+//! An account has a long form (`lines`), a brief form for dialogs (`brief_lines`), and one-sentence statements for a
+//! verdict or a result (`outlook`, `result_text`). A *lower limit* is a topic setting, such as `retention.ms`, that a
+//! plan lowers so that Kafka deletes sooner. A *claim* is what krescue may promise about a plan, such as no data loss.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -139,7 +140,8 @@ pub(crate) fn label(cause: LossCause) -> &'static str {
     }
 }
 
-/// Danger means real data loss, which a half-written last batch is not. Retention alone is routine.
+/// Chooses the severity of a line: `Danger` for data loss other than a half-written last batch, `Plain` if only
+/// retention deletes, and otherwise `Warn`.
 fn tone(entries: &[&LossEntry]) -> Tone {
     let is_routine = |entry: &&LossEntry| entry.cause == LossCause::StartupRetention;
     let is_loss = |entry: &&LossEntry| entry.is_data_loss() && entry.state != RecordState::Incomplete;
@@ -327,14 +329,14 @@ pub(crate) fn further_lines(account: &LossAccount) -> Vec<PlanLine> {
     detail_lines(&rest)
 }
 
-/// Returns the entries that an operator must weigh: all but expired records and repeats.
+/// Returns the entries without expired records, and without `OtherBrokers` entries, which repeat a `Plan` entry.
 fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
     let entries = account.entries.iter();
     entries.filter(|entry| entry.state != RecordState::Expired && entry.cause != LossCause::OtherBrokers)
 }
 
-/// Says whether other replicas keep the lost records: one line for real losses, and one for what Kafka refetches.
-/// `is_covered` leaves out an entry that one of the more specific sentences covers.
+/// Says whether other replicas keep the lost records: one line for real losses, and one for what Kafka refetches. The
+/// entries are sorted into cases with a sentence each. `spread` has those that other replicas will delete too.
 fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let spread: Vec<_> = account.of_cause(LossCause::OtherBrokers).collect();
     let spreading: BTreeSet<&str> = spread.iter().map(|entry| entry.partition.as_str()).collect();
@@ -602,7 +604,7 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
     let statement = |cause, is_proved: bool, text: fn(String, &[&LossEntry]) -> String| {
         let entries = account.of_cause(cause).filter(|entry| (entry.other_copies == OtherCopies::Proved) == is_proved);
         let mut entries: Vec<_> = entries.collect();
-        // What retention deletes too early is not added to what has expired.
+        // If retention also deletes records that have not expired, count only those.
         if entries.iter().any(|entry| entry.state != RecordState::Expired) {
             entries.retain(|entry| entry.cause != LossCause::StartupRetention || entry.state != RecordState::Expired);
         }
@@ -633,12 +635,13 @@ pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
     lost.iter().any(is_counted).then(|| has_lost(&short_total_text(&lost), &lost))
 }
 
+/// Says that the broker has lost `what`, and whether the operator has accepted that loss with `accept-loss`.
 fn has_lost(what: &str, entries: &[&LossEntry]) -> String {
     if !entries.iter().all(|entry| entry.accepted) {
         return format!("this broker has lost {what}");
     }
-    // The plan that deleted the records has counted them all. The files now show only a lower bound, which would be a
-    // second number for the same loss.
+    // Leave out an "at least" count. The operator saw the exact number in the plan that deleted the records, and a
+    // second, lower number for the same loss would confuse.
     let is_bound = matches!(Count::total(entries.iter().copied()), Count::AtLeast(_));
     let what = if is_bound { format!("records of {}", short_partitions_text(entries)) } else { what.to_owned() };
     format!("this broker has lost {what}, and that loss was accepted")

@@ -38,16 +38,18 @@ pub(crate) fn start_headline(report: &HostReport) -> String {
     format!("{}: {}", assessment.verdict.label(), sentences.join(" "))
 }
 
-/// Returns the reason for a verdict as sentences without their final periods, the main one first. What they say about
-/// records is from the loss account of a start.
+/// Returns the reason for a verdict as sentences without their final periods, the main one first. The cause comes
+/// first, and then what `loss` says a start would delete. If the cause is that loss itself, it is not stated twice.
 pub(crate) fn start_statements(assessment: &StartAssessment, loss: &LossAccount) -> Vec<String> {
     let problem = assessment.problem.as_ref();
     let is_forbidden = assessment.verdict == StartVerdict::DoNotStart;
     let kind = problem.map(|problem| problem.kind);
+    // A partition's oldest segments are missing. Once this broker leads, the other replicas delete them too.
     if is_forbidden && kind == Some(ProblemKind::RemovedHead) {
         return super::leaders::spreading_statements(loss).into();
     }
     let mut statements = account::outlook(loss, problem.and_then(|problem| problem.partition.as_deref()));
+    // This broker would become leader although another replica has a better log.
     if kind == Some(ProblemKind::Outranked) {
         statements.insert(0, account::outranked_text(loss));
     }
@@ -70,7 +72,7 @@ pub(crate) fn start_statements(assessment: &StartAssessment, loss: &LossAccount)
     [first, statements].concat()
 }
 
-/// Says what a verdict that allows the start has not read of the transactions.
+/// If the verdict allows the start, says how many flushed segments were not checked for aborted transactions.
 pub(crate) fn unread_transactions_statement(assessment: &StartAssessment) -> Option<String> {
     if assessment.verdict == StartVerdict::DoNotStart || assessment.unread_txn_segments == 0 {
         return None;
@@ -223,7 +225,7 @@ pub(crate) fn health_headline(health: &Health) -> String {
 /// details, and then a second cause.
 pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> {
     let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
-    // The sentence about the writes names the partitions that refuse them.
+    // Drop `Unavailable` as a second cause, because `writes_text` already reports the partitions that refuse writes.
     let also = health.also.as_ref().filter(|also| !matches!(also, HealthCause::Unavailable(_)));
     let also = also.map(|cause| format!("Also: {}", statement(cause, zone)));
     let mut sentences = Vec::from_iter(losses);
@@ -406,7 +408,7 @@ pub(crate) fn state_text(state: WorstPartitions) -> String {
     }
 }
 
-/// Partitions without a replica on this broker may refuse writes, so the sentence names its scope.
+/// Says that writes succeed. With `is_local`, only this broker's partitions were checked, so it claims no more.
 fn writes_succeed(is_local: bool) -> &'static str {
     if is_local { "Writes still succeed on this broker." } else { "Writes still succeed." }
 }

@@ -147,12 +147,13 @@ impl Phrase {
     }
 }
 
-/// The confirmation of a plan in both front ends. It names the loss, and also accepts the phrases of earlier releases.
+/// The phrase that the command line and the dashboard ask for, such as `orders-1 205 records`, and others they accept.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Confirmation {
     pub(crate) shown: Phrase,
     /// What the phrase stands for, if it is a bare number.
     pub(crate) meaning: Option<String>,
+    /// Phrases that are accepted but not shown: that of earlier releases (`Phrase::of`), and any that was shortened.
     released: Vec<Phrase>,
 }
 
@@ -192,12 +193,12 @@ impl Confirmation {
             (PlanKind::Recover | PlanKind::Salvage, Some(Class::B), ..) if loses_nothing => {
                 long.shortened(Phrase::Yes, None)
             }
-            // A cleanup counts its partitions by kind, so their sum is nowhere on screen.
+            // Ask for the freed size. The review of a cleanup never shows the total number of partitions.
             (PlanKind::CleanUp, Some(Class::B), ..) if changed_partitions(plan).len() > 1 => {
                 let size = text::bytes(PlanSummary::of(plan).freed_bytes);
                 long.shortened(Phrase::Exactly(format!("free {size}")), None)
             }
-            // The operator has just chosen the partition, and the backup allows an undo.
+            // Ask only for the number of records, because the operator has just chosen the partition and can undo this.
             (PlanKind::Truncate, Some(Class::C), [name], Some(count)) if plan.keeps_backup() => {
                 let meaning = format!("the number of records that {name} loses");
                 long.shortened(Phrase::Exactly(count.to_string()), Some(meaning))

@@ -41,6 +41,7 @@ impl RemovedSegments {
         let count = plural(self.count, "segment", "segments");
         let size = bytes(self.bytes);
         let what = format!("removed {count} ({size}) of {}", names(&self.partitions));
+        // `but` ends the reason, `first` precedes the dashboard's key hint, and `step` precedes the command.
         let (but, first, step) = match &self.copies {
             QuarantinedCopies::None => ("Only the broker's open files keep them here.", "", "Save them"),
             QuarantinedCopies::Outdated(_) if self.needs_current_copy => (

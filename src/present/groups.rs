@@ -49,9 +49,9 @@ pub(crate) struct GroupRow {
     pub(crate) log: Option<(Offset, Offset)>,
     /// Set if the commit is beyond a cut.
     pub(crate) cut: Option<Cut>,
-    /// Whether the commit may be beyond a cut.
+    /// Whether the partition may have been truncated below the commit, although nothing proves it.
     pub(crate) is_unproved: bool,
-    /// The cut that only the commit's leader epoch points to.
+    /// A cut that only the commit's leader epoch suggests. It is no proof, because some clients commit an old epoch.
     pub(crate) suspected_cut: Option<Offset>,
 }
 

@@ -1,5 +1,6 @@
-//! The text about elections, reassignments and resets of consumer groups, for both front ends. A plan for one of these
-//! is an `AdminTask`. The last functions word the findings about a stopped broker that should not become leader.
+//! The text about elections, reassignments and resets of consumer groups, for the command line and the dashboard. A
+//! plan for one of these is an `AdminTask`. So is a `Keep`, which makes a temporary config or quota change permanent.
+//! The last functions word the findings about a stopped broker that should not become leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +18,7 @@ use crate::terms::{CommandLine, GlobalOptions, Offset, Placeholder, TopicPartiti
 /// How many replicas that truncate get a note with their export command.
 const MAX_EXPORT_NOTES: usize = 5;
 
+/// Says why there is no election: this host's stopped broker has the best replica, and should be started instead.
 pub(crate) fn better_here() -> String {
     format!(
         "waiting loses less, because this host's stopped broker has the best replica. Run {}, and start it. If it cannot start, name the partition in {}",
@@ -293,7 +295,8 @@ pub(crate) fn skipped_notes(skipped: Vec<(String, String)>) -> Vec<String> {
     by_reason.iter().map(|(why, all)| format!("No election for {}: {why}.", names(all))).collect()
 }
 
-/// Returns the notes on what waiting for a stopped broker would keep.
+/// Returns the notes that advise waiting for stopped brokers instead of electing. `better` has, by broker, the
+/// partitions whose best replica is on this host. `unseen` has the brokers whose replicas could not be compared.
 pub(crate) fn waiting_notes(better: &BTreeMap<i32, Vec<String>>, unseen: &BTreeSet<i32>) -> Vec<String> {
     let known = better.iter().map(|(id, partitions)| {
         format!(

@@ -42,7 +42,7 @@ pub struct MirrorState {
     pub unreached: Vec<String>,
     /// The options of `krescue mirror` that read the same facts.
     pub words: Vec<String>,
-    /// The aliases of the clusters that were named by an address.
+    /// The aliases of the running clusters, which were read over the network and not from log dirs.
     pub living: Vec<String>,
     /// The time at which the oldest facts were read.
     pub read_at: Option<Timestamp>,
@@ -181,7 +181,8 @@ impl FailoverLoss {
         lag.behind.map_or(Self::Unknown, Self::Exactly)
     }
 
-    /// Counts the records that were not copied and that the group has not read on the source either.
+    /// Counts the records that were not copied and that the group has not read on the source either. The count is only
+    /// a lower bound if retention deleted records that the group may not have read, or if the target has lost records.
     fn of_group(position: &FailoverPosition, lag: Option<&PartitionLag>) -> Self {
         let Some((lag, behind)) = lag.and_then(|lag| Some((lag, lag.behind?))) else {
             return Self::Unknown;

@@ -57,7 +57,7 @@ pub(crate) struct PassProblem {
     pub(crate) text: String,
 }
 
-/// Says how much was read, if the proof of a process crash has spared anything.
+/// Says how much was read, if krescue skipped batches because it could prove that only the process had crashed.
 pub(crate) fn crash_reads_text(used: &SavedScanUse) -> Option<String> {
     let reads = used.process_crash.as_ref().filter(|reads| reads.unchecked_bytes > 0)?;
     let spared = reads.unchecked_bytes + used.skipped_bytes.map_or(0, std::num::NonZeroU64::get);
@@ -65,7 +65,7 @@ pub(crate) fn crash_reads_text(used: &SavedScanUse) -> Option<String> {
     Some(format!("Read {} of {}, because only the process crashed.", bytes(read), bytes(reads.unflushed_bytes)))
 }
 
-/// Says how much was skipped, if anything. `full_scan` says how to read it.
+/// Says how much a recovery did not read, if anything. `full_scan` ends the sentence "For a full scan, ...".
 pub(crate) fn skipped_text(used: &SavedScanUse, full_scan: &str) -> Option<String> {
     let after_crash = crash_reads_text(used).map(|text| text + " The rest can be checked after the start.");
     let by_prescan =
@@ -132,7 +132,7 @@ impl RecoveryCost {
     }
 }
 
-/// What a saved scan leaves to do.
+/// What a recovery must still read despite a saved scan, and when `prescan` last updated that scan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SavedScanCost {
     pub(crate) rest: RecoveryCost,

@@ -127,7 +127,7 @@ pub(crate) fn step(step: &Step) -> String {
             Some(_) => format!("rewrite {file} ({})", text::bytes(content.len)),
             None => format!("write {file} ({})", text::bytes(content.len)),
         },
-        // A salvage keeps the old file.
+        // A file that shrinks without a backup, as in a compaction. A salvage keeps a backup, and takes the next arm.
         StepAction::CopyPart { source, len, replaces: Some(old), .. }
             if source == file && step.quarantine == Quarantine::Regenerable && len < old =>
         {

@@ -30,7 +30,7 @@ pub(crate) struct ReplicaReport {
     /// The replicas, ordered by partition and then by assignment.
     pub(crate) rows: Vec<ReplicaRow>,
     pub(crate) node_id: Option<i32>,
-    /// Whether partitions were left out because they do not concern that broker.
+    /// Whether partitions were left out because they do not concern the broker `node_id`.
     pub(crate) is_partial: bool,
     /// What this host's replicas will truncate. It is empty while the cluster lists this broker.
     pub(crate) forecasts: BTreeMap<TopicPartition, ReplicaForecast>,
@@ -72,7 +72,7 @@ impl ReplicaReport {
         })
     }
 
-    /// Returns the lost quorum, which makes every ISR of the sample old.
+    /// Returns the diagnosis that the controller quorum is lost, if any. Every ISR in the sample is then out of date.
     pub(crate) fn lost_quorum(&self) -> Option<&Diagnosis> {
         self.local_cause.as_ref().filter(|diagnosis| diagnosis.code == Diagnosis::QUORUM_LOST)
     }
@@ -158,7 +158,8 @@ impl ReplicaReport {
         problems
     }
 
-    /// Returns the replicas that need attention, worst first. An in-sync leader is left out if a follower stands for it.
+    /// Returns the replicas that need attention, worst first. An in-sync leader is left out if a follower's row is
+    /// listed.
     pub(crate) fn rows_needing_attention(&self) -> Vec<&ReplicaRow> {
         let mut rows = Vec::new();
         for replicas in self.rows.chunk_by(|a, b| a.partition == b.partition) {

@@ -18,11 +18,11 @@ pub(crate) struct PlanReview<'a> {
     hash: &'a str,
     loss: &'a LossAccount,
     risk: Risk,
-    /// Whether the plan ends the chance to save the records of a deleted topic.
+    /// Whether the plan removes the files of a deleted topic, whose records could otherwise still be saved.
     ends_deleted_topic: bool,
-    /// The evidence that the backup fits. Without it, the review promises no undo.
+    /// The backup's size against each limit on the space for it. If it is empty, the review promises no undo.
     backup: &'a [BackupFit],
-    /// How long its moves take, and how full they leave their destination.
+    /// A text about the plan's moves: how long they take, and how full they leave their destination.
     copy: Option<&'a str>,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Risk {
     /// The class in the JSON output and in the host's policy.
     pub(super) class: Option<Class>,
     pub(super) explanation: Option<&'static str>,
-    /// The evidence that an all-clear lacks.
+    /// The line that names the checks which were not made, if only they keep krescue from promising no data loss.
     pub(super) not_checked: Option<PlanLine>,
 }
 
@@ -65,9 +65,9 @@ pub(crate) struct ReviewContext<'a> {
     pub(crate) supervisor: Option<&'a SupervisorOverview>,
     /// The title of the plan that this one undoes.
     pub(crate) undone_title: Option<&'a str>,
-    /// Whether a cleanup deletes by other limits than the topics have.
+    /// Whether a cleanup deletes by retention limits that the operator chose, and not by the topics' own.
     pub(crate) tries_limits: bool,
-    /// Those limits, if they are sent once the broker answers.
+    /// The retention limits that krescue will set on the topics once the broker is running again.
     pub(crate) later_limits: &'a [PendingLimit],
     /// Whether a change to the running cluster is meant to stay.
     pub(crate) is_lasting: bool,

@@ -30,7 +30,7 @@ const MAX_LOST_NAMES: usize = 12;
 /// A longer name would wrap in the prompt.
 const MAX_TYPED_NAME: usize = 40;
 
-/// Returns a step that needs no plan in a few words.
+/// Returns a short title for a step that krescue does not apply as a plan, such as starting the broker or waiting.
 pub(crate) fn manual_title(step: &NextStep) -> String {
     match (OutlineTask::of_manual(step), &step.kind) {
         (_, StepKind::StartWithoutConsumers { consumers, .. }) => {
@@ -83,7 +83,7 @@ pub(crate) fn first_check_text(step: &OutlineStep) -> Option<String> {
     (!entries.is_empty()).then(|| format!("{count} of all partitions, as soon as Kafka applies the limit."))
 }
 
-/// Returns the main figure of a step that sets limits.
+/// Returns, for a step that sets limits, the shortest time for which one of its topics then keeps records.
 pub(crate) fn kept_effect(step: &OutlineStep) -> Option<String> {
     if step.uncounted().next().is_some() {
         return Some("not counted yet".to_owned());
@@ -143,7 +143,8 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
     lines
 }
 
-/// Returns the loss that a confirmation covers. It has no half-written batch, because Kafka never acknowledged those.
+/// Returns the loss that the operator agrees to by confirming the route. It leaves out half-written batches, which
+/// Kafka never acknowledged, and what a limit deletes if that could not be counted, which is confirmed separately.
 fn stored_loss(outline: &Outline) -> LossAccount {
     let mut counted = outline.clone();
     for limit in counted.steps.iter_mut().filter(|step| step.task == OutlineTask::Limit) {
@@ -320,7 +321,7 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
         return Phrase::Yes;
     }
     let mut loss = stored_loss(outline);
-    // What the run deletes matters more than what is gone in any case.
+    // If the steps delete records themselves, the phrase counts only those, and not what is lost in any case.
     if loss.entries.iter().any(|entry| entry.cause == LossCause::Plan) {
         loss.entries.retain(|entry| entry.cause == LossCause::Plan);
     }

@@ -34,7 +34,7 @@ pub struct VolumesFacts {
 /// The headings of [`cells`].
 pub(crate) const TITLES: [&str; 8] = ["BROKER", "DIR", "STATE", "SIZE", "FREE", "USED", "KAFKA", "REPLICAS"];
 
-/// The limits of the numbers in the table.
+/// The footnote of the table, which says how to read its numbers.
 pub(crate) const CAVEAT: &str =
     "As reported by the brokers. Log dirs on one file system show the same size. KAFKA counts only segments.";
 
@@ -250,8 +250,8 @@ fn with_cause(sentence: &str, pressure: &Pressure) -> String {
     format!("{sentence} {}", cause_text(pressure)).trim_end().to_owned()
 }
 
-/// Says what grows fastest, and what takes most of the space if nothing grows or it is over twice as large as that. The
-/// result is empty if neither is known.
+/// Says what fills a volume: what grows fastest, and also what takes the most space if nothing grows or if that is more
+/// than twice as large as the fastest. The result is empty if nothing is known.
 pub(crate) fn cause_text(pressure: &Pressure) -> String {
     let fastest = pressure.fastest();
     let used = pressure.space.used();

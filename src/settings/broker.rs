@@ -131,7 +131,7 @@ impl BrokerConfig {
             compact: policy.map_or(defaults.compact, |policy| RecoveryConfig::is_compact(&policy.value)),
         };
         let if_resolved = |key| {
-            // Only the broker's config provider has the value. No plan depends on it.
+            // A placeholder that krescue cannot resolve counts as not set, because no plan depends on these keys.
             if values.text(key).is_some_and(|text| text.value.contains("${")) {
                 return Ok(None);
             }

@@ -1,7 +1,8 @@
 //! Derives from a broker's configuration the TLS and SASL login with which it connects to its peers, so that krescue
 //! can use the same login if the operator chooses that.
 //!
-//! The choice holds for the whole process, because the dashboard's key changes it for every worker at once.
+//! That choice is a global flag, because one key press in the dashboard must change it for all threads at once. The
+//! module also collects the settings of each TLS or SASL listener, so that they can be checked before a start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -71,6 +72,7 @@ pub(crate) fn is_requested() -> bool {
     IS_REQUESTED.load(Ordering::Relaxed)
 }
 
+/// Checks whether krescue's own setting `broker.login` turns the broker's login on for every run.
 pub(crate) fn is_remembered() -> bool {
     // Unit tests must not depend on the settings of the machine.
     static IS_ON: LazyLock<bool> = LazyLock::new(|| !cfg!(test) && super::session::is_on("broker.login"));
@@ -324,6 +326,7 @@ impl LoginSources<'_> {
     }
 }
 
+/// Returns a property that is not from the file. Line 0 marks it, as for an `--override`.
 fn unwritten(key: &str, value: &str) -> Property {
     Property { key: key.to_owned(), value: value.to_owned(), line: 0 }
 }

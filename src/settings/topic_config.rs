@@ -29,7 +29,7 @@ const FAILURES: [&str; 5] = [
     "Exception in thread \"main\"",
     "non-zero return code",
 ];
-/// Words, in lower case, that show a failure if they follow the last line of a tool. Earlier, the tool has outlived it.
+/// Words, in lower case, that show a failure if no setting follows them. If one does, the tool went on working.
 const LAST_WORDS: [&str; 9] =
     ["error", "exception", "killed", "terminated", "timed out", "disconnect", "broken pipe", "closed by", "reset by"];
 const FAILED: &str = "the command that wrote this file failed, so settings may be missing; run it again";

@@ -137,7 +137,8 @@ impl ReadableRecords {
         self.set_after_loss.get(topic).is_some_and(|keys| keys.contains(key))
     }
 
-    /// Notes deletions and reassignments. A snapshot does not name them, but their stray dirs can still be on disk.
+    /// Collects the deleted topics and the reassignments from all of `log`, also from before `snapshot_end`. A snapshot
+    /// does not record them, but the partition dirs that they left behind can still be on disk.
     fn note_history(&mut self, log: &[Fragment], snapshot_end: Offset) {
         self.has_whole_history = log.first().is_some_and(|first| first.offset == Offset::ZERO);
         for (index, fragment) in log.iter().enumerate() {
@@ -175,13 +176,13 @@ impl ReadableRecords {
         }
     }
 
-    /// Notes that any earlier setting may have been changed.
+    /// Forgets which topic settings are certain, because a lost record may have changed any of them.
     fn doubt_settings(&mut self) {
         self.complete_topics.clear();
         self.set_after_loss.clear();
     }
 
-    /// Returns the records together with those that Kafka has just truncated.
+    /// Returns `with_truncated` if the `.deleted` segments hold further records, and otherwise `self`.
     pub(crate) fn fullest(&self) -> &Self {
         self.with_truncated.as_deref().unwrap_or(self)
     }
@@ -299,6 +300,7 @@ impl Replay {
         }
     }
 
+    /// Applies a batch of the log, and notes a loss if offsets are missing before it. `start` is the snapshot's end.
     fn fragment(&mut self, fragment: Fragment, start: Offset) {
         if fragment.offset.max(start) != self.next_offset {
             self.lose();
@@ -348,6 +350,7 @@ impl Replay {
         }
     }
 
+    /// Applies one record, whose bytes are `value`. A topic that is created under a name in use replaces the older one.
     fn apply(&mut self, record: MetadataRecord, value: Vec<u8>) {
         let records = &mut self.records;
         if is_lasting(&record, &records.image) {
@@ -548,7 +551,9 @@ impl Fragments {
     ) -> Result<Self, E> {
         let mut this = Self { all: Vec::new(), bad_tail: None, timestamp: Timestamp::NONE };
         for segment in segments {
-            // The checksum does not cover a base offset, so one is believed only if the next batch continues it.
+            // The checksum does not cover a base offset. `claimed` is the next offset by the previous batch's header,
+            // and `expected` the one by counting, which invalid bytes make unknown. Use the count if a header breaks
+            // `claimed`.
             let mut expected = Some(segment.base_offset);
             let mut claimed = segment.base_offset;
             let read = |position, count| read(&segment.name, position, count);

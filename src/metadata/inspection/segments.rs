@@ -72,6 +72,7 @@ struct Jump<'a> {
     is_segment_covered: bool,
 }
 
+/// The state of the scan between batches. It adds damage to `inspection`, and gives `loader` the batches to replay.
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 struct Scan<'a> {
     inspection: &'a mut LogInspection,
@@ -189,7 +190,8 @@ impl<'a> Scan<'a> {
                 cause,
                 later_segments,
                 is_at_end: true,
-                // A record that ends a transaction is as small as a no-op.
+                // Inside a transaction, even bytes of the size of a no-op may be its end, without which all of it is
+                // lost.
                 may_lose_more: self.loader.fold.is_in_transaction(),
                 ..MetadataTruncation::default()
             });
@@ -215,7 +217,9 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Classifies the pending jump, given the offset of the batch or segment that follows it.
+    /// Classifies the pending jump, given the offset of the batch or segment that follows it. If that offset continues
+    /// the batch and the jump goes forward, records are missing before it. Otherwise the batch's base offset is
+    /// corrupt.
     fn resolve_jump(&mut self, following: Option<Offset>) {
         let Some(Jump { at, header, is_segment_covered }) = self.jump.take() else {
             return;

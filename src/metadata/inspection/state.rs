@@ -32,6 +32,7 @@ pub(crate) struct SnapshotState {
     configs: BTreeMap<(ResourceType, String, String), Vec<u8>>,
     quotas: BTreeMap<(QuotaEntity, String), Vec<u8>>,
     access: BTreeMap<(AccessKind, Vec<u8>), Vec<u8>>,
+    /// The unfinished reassignment or leader recovery of each partition, by topic id and partition.
     transitions: BTreeMap<(Uuid, i32), Transition>,
 }
 
@@ -83,9 +84,11 @@ impl SnapshotState {
         }
     }
 
-    /// Applies a record of which only the key is decoded.
+    /// Applies a record that `MetadataRecord` does not decode. `key` is its type number. Only the fields that identify
+    /// it are read, and its bytes are stored under them, or dropped for a removal.
     fn apply_other(&mut self, key: u32, value: &[u8]) -> Result<(), FormatError> {
         let mut fields = Cursor::new(value);
+        // Skip the frame version, the record type and the record version.
         for _ in 0..3 {
             fields.unsigned_varint()?;
         }

@@ -89,7 +89,8 @@ pub(super) fn walk<E>(
     Ok(())
 }
 
-/// Refines `kind` now that the extent of the bad range is known.
+/// Refines `kind` now that the extent of the bad range is known. If the range has a valid checksum as a whole, it is
+/// one batch in which only the length or the magic is corrupt.
 fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadBytes {
     // The checksum covers neither the length nor the magic.
     let is_whole_batch = crc_matches(range);

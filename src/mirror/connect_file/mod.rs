@@ -256,7 +256,8 @@ impl Found {
         for (connector, _, config) in connectors {
             for (key, value) in config {
                 let reader = MirrorConnector::reading(key);
-                // Without a source connector, the others still name the clusters.
+                // Take a key from the connector that reads it. If the file lacks that connector, take it from another
+                // one, provided that the key describes a cluster or that the file may not list all connectors.
                 if reader == *connector || (!has(reader) && (key.contains(".cluster.") || !self.is_complete)) {
                     merged.insert(key.clone(), value.clone());
                 }
@@ -271,7 +272,7 @@ impl Found {
             (MirrorConnector::Checkpoint, "emit.checkpoints.enabled"),
             (MirrorConnector::Heartbeat, "emit.heartbeats.enabled"),
         ] {
-            // A file with some connectors does not show that the others are off.
+            // A connector that the file lacks counts as off if the file is complete, or if it is the source connector.
             let runs = has(connector) || (!self.is_complete && connector != MirrorConnector::Source);
             merged.entry(switch.to_owned()).or_insert((runs.to_string(), line));
         }

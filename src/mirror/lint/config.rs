@@ -139,6 +139,7 @@ fn policy_class(rules: &mut Rules<'_>, flow: &Flow) {
     }
 }
 
+/// Reports settings that harm a failover: `offset.lag.max`, group sync, the place of the offset syncs, and isolation.
 fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
     let at = place(rules, flow, "offset.lag.max");
     match flow.number("offset.lag.max", 100) {

@@ -116,7 +116,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
                 let compacted = source
                     .and_then(|cluster| cluster.topic_config(&lag.topic, "cleanup.policy"))
                     .is_some_and(|policy| policy.contains("compact"));
-                // One offset is a transaction's marker.
+                // `up - 1` source offsets were skipped. Ignore a single one, which is usually a transaction marker.
                 if !compacted && up > 2 {
                     let text = format!(
                         "{} source offsets were never copied: {pairs}. Retention deleted them, \

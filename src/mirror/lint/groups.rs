@@ -42,6 +42,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
     }
 }
 
+/// Reports the groups that get no checkpoint because the flow's filters exclude them, or all topics that they read.
 fn left_out(rules: &mut Rules<'_>, flow: &Flow, groups: BTreeMap<&str, &GroupFacts>) {
     let deployment = Deployment::of(flow);
     // Groups that read the same topics share one finding.

@@ -89,6 +89,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
     }
 }
 
+/// Reports a file without an active flow, bad values of `enabled`, and clusters without `bootstrap.servers`.
 fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
     let restart = "and restart MirrorMaker 2";
     if rules.active().next().is_none() {

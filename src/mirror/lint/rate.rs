@@ -71,7 +71,8 @@ impl FlowRate {
                 rate.copied_per_min = rate.copied_per_min.saturating_add(copied);
             }
         }
-        // Producers may set old timestamps, so the lag must also be large for its rate.
+        // Report only a lag of more than `USUAL_DELAY_S` seconds of writes. Old record timestamps can mislead
+        // `lagging`.
         (rate.lag > rate.written_per_min / 60 * u64::from(USUAL_DELAY_S)).then_some(rate)
     }
 

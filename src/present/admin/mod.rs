@@ -158,7 +158,7 @@ pub(crate) fn restoring(plan: &AdminChange) -> Option<CommandLine> {
     }
 }
 
-/// Works like [`restoring`], for a plan that has saved values to restore.
+/// Returns the restore command, but only if `plan` has saved the values that it replaced.
 pub(crate) fn restoring_saved(plan: &AdminChange) -> Option<CommandLine> {
     if plan.can_be_restored() { restoring(plan) } else { None }
 }
@@ -185,7 +185,7 @@ pub(crate) enum OutcomeKind {
     Next,
 }
 
-/// One phrase of what an apply has reported.
+/// One phrase that the apply of a plan has reported, such as which brokers confirm the change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ResultLine {
     Done(String),
@@ -200,7 +200,8 @@ impl ResultLine {
     }
 }
 
-/// Returns the labelled lines of an applied plan's result. `loss` is the account that was shown with the plan.
+/// Returns the labelled lines of an applied plan's result. `loss` lists the records that it deletes. `freeing` is set
+/// while krescue follows the deletion of segments, and has the space that each broker has freed so far.
 pub(crate) fn result_lines(
     (plan, loss): (&AdminChange, &LossAccount),
     done: &[ResultLine],
@@ -213,7 +214,7 @@ pub(crate) fn result_lines(
     ];
     let offline = account::offline_lines(loss).into_iter();
     lines.extend(offline.map(|line| (OutcomeKind::Stays, line.label, line.text)));
-    // The countdown replaces the fixed line about the next retention check.
+    // With `freeing`, the "Waiting" line below counts down to the retention check, so drop the fixed `NextCheck` line.
     let is_current = |line: &&ResultLine| freeing.is_none() || !matches!(line, ResultLine::NextCheck(_));
     let done = done.iter().filter(is_current);
     lines.extend(done.map(|line| (OutcomeKind::Done, "Done", line.text().to_owned())));

@@ -2,9 +2,9 @@
 //! `present::review` calls this module. A plan has one or more *parts*, each the change of one topic or partition, or
 //! it is a *task*, such as an election. Its class is its risk, from A (no data loss) to C (valid records are deleted).
 //!
-//! A plan for several topics shows the time and space that each topic's limits keep. A plan that deletes records from
-//! several partitions has a row for each topic. A quota on several levels reads like one on a single level, whose notes
-//! name the others.
+//! `rows` is the whole review, for the command line. A dialog opens with `brief` and unfolds `details`. The functions
+//! named `combined_*` serve a plan that changes the config of several topics, and `deletion_*` one that deletes records
+//! from several partitions. A plan that changes several quota levels is shown like a single change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -158,6 +158,7 @@ pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
     }
 }
 
+/// Warns that Strimzi's Topic Operator may revert the change, and lists the commands that change its resources too.
 fn operator_lines(plan: &AdminPlan, label: &'static str) -> Vec<PlanLine> {
     let text = "Strimzi's Topic Operator may revert this within two minutes. If a KafkaTopic manages the topic, change that too:";
     let warning = plan.operator_commands.first().map(|_| line(label, Tone::Warn, text));
@@ -226,6 +227,7 @@ fn title(plan: &AdminChange) -> String {
     }
 }
 
+/// Says whether and how a change can be undone. `U` is the dashboard's undo key.
 fn undo(plan: &AdminChange, loss: &LossAccount) -> PlanLine {
     let (tone, text) = match &plan.act {
         AdminAction::DeleteRecords { .. } | AdminAction::AbortTransaction(_) => {
@@ -472,7 +474,7 @@ fn deletion_changes(plan: &AdminPlan) -> Vec<PlanLine> {
     lines.collect()
 }
 
-/// Returns one plan with the risks of all parts, so that each risk is named once.
+/// Returns a copy of the part that deletes the most, with the mirror risks of all parts, so that each is named once.
 fn deletion_risks(plan: &AdminPlan) -> Option<AdminChange> {
     let below = plan.parts().iter().flat_map(|part| part.mirrors.below.iter().cloned()).collect();
     let unread: BTreeSet<_> = plan.parts().iter().flat_map(|part| part.mirrors.unread.iter().cloned()).collect();

@@ -21,10 +21,11 @@ impl BackupField {
         Self { value, note: note.into(), tone }
     }
 
-    /// Returns the field for the deletion of segments.
+    /// Returns the field for the deletion of segments. `copies` is the operator's choice. `room` has the size of the
+    /// backup and the free space in the quarantine, the directory that holds backups.
     pub(crate) fn of(copies: BackupChoice, room: BackupSize) -> Self {
         match (copies, room.fits()) {
-            // Only the plan knows the size of the copy.
+            // The size of the copy is 0 until a plan has been made, so only then can its time be shown.
             (BackupChoice::Kept, true) if room.bytes > 0 => {
                 Self::new(KEEP, Tone::Plain, format!("Copying takes about {}.", backup_time(room.bytes)))
             }
@@ -35,7 +36,8 @@ impl BackupField {
         }
     }
 
-    /// Returns the field for the rows that are selected; `None` if there are none.
+    /// Returns the field for the selected rows of the form. `selected` is their need for a backup, or `None` without
+    /// rows.
     pub(crate) fn of_selection(copies: BackupChoice, room: BackupSize, selected: Option<CleanupBackup>) -> Self {
         match (copies, selected) {
             (BackupChoice::None, Some(backup)) if !backup.is_needed => {

@@ -183,7 +183,7 @@ pub(crate) fn startup_effect(deletion: &DirDeletion) -> String {
     }
 }
 
-/// The remedies of a volume that no broker serves, and the facts that describe them.
+/// The remedies of a volume whose broker is not writing to it, and the facts that describe them.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CleanupList<'a> {
     pub(crate) remedies: &'a [Remedy],
@@ -205,8 +205,8 @@ impl<'a> CleanupList<'a> {
     }
 
     /// Returns a function that gives a row's name for `--select`: for its marked part, or for all of it if it is
-    /// unmarked. A name counts segments from the partition's oldest, so it includes those of the partition's less risky
-    /// rows.
+    /// unmarked. A name counts segments from the partition's oldest. If 3 expired segments come before a row with 2
+    /// marked segments of valid records, the name of that row says 5.
     pub(crate) fn names(&self) -> impl Fn(&Remedy) -> String + 'a {
         let mut by_name: HashMap<&str, Vec<&DirDeletion>> = HashMap::new();
         for deletion in
@@ -320,7 +320,8 @@ pub(crate) fn digest(rows: &[&Remedy], count: usize) -> Vec<usize> {
     chosen
 }
 
-/// Counts rows by their group: `2 moves, 5 with data loss`. The numbers below are those of `Remedy::order`.
+/// Counts rows by their group: `2 moves, 5 with data loss`. `Remedy::group` is a rank from 1 (stale files) to 6 (valid
+/// records), and whether the row is a compaction.
 pub(crate) fn counts_text(rows: &[&Remedy]) -> String {
     let groups = rows.chunk_by(|a, b| a.group() == b.group());
     let counts = groups.map(|group| {
@@ -338,7 +339,8 @@ pub(crate) fn counts_text(rows: &[&Remedy]) -> String {
     counts.collect::<Vec<_>>().join(", ")
 }
 
-/// Ranks the marked segments of a deletion of valid records, or its first segment if none is marked.
+/// For a deletion of valid records, returns whether consumers have read them and whether this is their only known copy.
+/// It judges the marked segments, or the first segment if none is marked.
 pub(super) fn record_risk(candidates: &Candidates<'_>, deletion: &DirDeletion) -> Option<RecordRisk> {
     if deletion.cost != DeletionCost::Records {
         return None;
@@ -461,6 +463,7 @@ pub(crate) fn remedy_title(remedy: &Remedy) -> String {
     }
 }
 
+/// Describes a `Fit`: shorter retention times for one or more topics, chosen so that their data fits the volume.
 fn fit_text(fit: &Fit) -> String {
     let Some((topic, seconds)) = fit.shortened().next() else {
         return "make the volume fit, which needs more of these topics".to_owned();

@@ -87,8 +87,8 @@ pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
     )
 }
 
-/// Returns how much space startup will still lack once `freed` bytes are deleted, or `None` if that is enough.
-/// `blocking` is what the volume lacks without headroom, if that is known.
+/// Says how much space Kafka still lacks to start once `freed` bytes are deleted, or returns `None` if that is enough.
+/// `blocking` is the shortfall that forbids the start. If it is unknown, the offer's estimate of the need is used.
 pub(crate) fn still_missing(offer: &FreeOffer, blocking: Option<u64>, freed: u64) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
     let missing = blocking.map_or(offer.startup_free.saturating_sub(free), |needed| needed.saturating_sub(freed));
@@ -185,8 +185,8 @@ pub(crate) fn producers(topic: Option<&str>) -> String {
     format!("the producers{}", topic.unwrap_or_default())
 }
 
-/// Says how much history each topic keeps after the marked `deletions`, if ordinary growth has filled the volume. That
-/// is the age of the topic's newest deleted segment.
+/// Says how much history each topic keeps after the marked `deletions`: the age of its newest deleted segment. Returns
+/// `None` unless ordinary growth has filled the volume, as opposed to a flood of writes to one topic.
 pub(crate) fn shared_cost_text<'a>(
     list: &Candidates<'_>,
     deletions: impl Iterator<Item = &'a DirDeletion>,

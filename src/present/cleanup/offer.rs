@@ -55,7 +55,8 @@ pub struct FreeOffer {
 
 /// Returns what can be deleted, safest first: stale files, segments past retention, then valid records.
 ///
-/// The selection of `chosen` is marked. `elsewhere` describes the other replicas of a partition.
+/// What `chosen` selects is marked. `elsewhere` describes the other replicas of a partition. A partition gives up to
+/// two deletions: its oldest segments that can be deleted without loss (`given_up` counts them), and the later ones.
 pub(crate) fn dir_deletions(
     leftovers: &[StaleFiles],
     logs: &[FreeableLog],
@@ -139,7 +140,7 @@ pub struct CleanupCandidates {
     pub leftovers: Vec<StaleFiles>,
     /// The partitions whose oldest segments can be deleted.
     pub logs: Vec<FreeableLog>,
-    /// Those of them whose segments are in tiered storage.
+    /// The partitions in `logs` whose segments are in tiered storage.
     pub uploaded: BTreeSet<TopicPartition>,
     pub groups: GroupCommits,
     /// A description of the other replicas of each partition.
@@ -149,7 +150,7 @@ pub struct CleanupCandidates {
     pub(crate) others: VolumeRemedies,
     /// The bytes that the volume lacks for the broker to start and catch up.
     pub(crate) missing: u64,
-    /// The part of those without which the start is forbidden.
+    /// The part of `missing` that must be freed before krescue allows the start.
     pub(crate) blocking: u64,
 }
 
@@ -164,7 +165,7 @@ impl CleanupCandidates {
         }
     }
 
-    /// Returns the bytes of the stale files, or else of the segments past retention. A proposal never loses valid records.
+    /// Returns an amount that can be freed without losing valid records: the stale files, or else the expired segments.
     pub(crate) fn safe_amount(&self) -> Option<u64> {
         let stale = self.list().select_for(&CleanupGoal::Leftovers);
         let expired = self.logs.iter().map(|log| log.freed_by(log.given_up())).sum();

@@ -356,6 +356,7 @@ fn fixes(plan: &RecoveryPlan) -> String {
     first_few(&of_dirs.chain(of_partitions).collect::<Vec<_>>(), MAX_NAMES)
 }
 
+/// Returns one line about the partitions that the plan leaves unrepaired, the worst first.
 pub(super) fn remains(plan: &RecoveryPlan) -> Option<PlanLine> {
     let mut problems: Vec<_> = plan.partitions().filter_map(remaining_problem).collect();
     problems.order_by_key(|problem| problem.tone != Tone::Danger);
@@ -379,7 +380,8 @@ pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
     (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
 }
 
-/// Explains how much Kafka scans at the next startup, which the plan's `--hand-over` mode decides.
+/// Explains how much Kafka scans at the next startup. That depends on the plan's `--hand-over` mode: whether it leaves
+/// the recovery points (`None`), updates them (`Verify`), or also writes the clean shutdown marker (`Clean`).
 pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     if plan.undoes.is_some() || !plan.act.always_needs_kafka_version() {
         return Vec::new();

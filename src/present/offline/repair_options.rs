@@ -15,11 +15,12 @@ use crate::present::partition_text::decision;
 use crate::present::text::{self, with_period};
 use crate::terms::{Order, TopicPartition};
 
-/// The options, in the order that decides between equal losses. A gap in the offsets is worse than a shorter log.
+/// The options, in the order that decides between equal losses. `option_label` says what each does. `CutHere` comes
+/// after `LikeKafka` because it leaves a gap in the offsets, which is worse than a shorter log.
 pub(crate) const OPTIONS: [OnLoss; 5] =
     [OnLoss::Salvage, OnLoss::SetAside, OnLoss::LikeKafka, OnLoss::CutHere, OnLoss::Leave];
 
-/// What is shown for an option that only a clean shutdown marker allows. No trial has one.
+/// The reason shown for leaving damage in place if that needs a clean shutdown marker. Trial plans never write one.
 const NEEDS_MARKER: &str =
     "Needs --hand-over clean, and usable indexes in the damaged segment. Its plan shows the loss.";
 
@@ -63,7 +64,7 @@ impl RepairOption {
     /// Returns the records that the cluster has lost once the option is applied.
     pub(crate) fn lost(&self) -> Count {
         let entries = self.loss.entries.iter();
-        // A replica is moved away only while another one is in sync.
+        // Giving up the whole replica loses nothing, because that is offered only while another replica is in sync.
         Count::total(entries.filter(|entry| entry.is_data_loss() && entry.state != RecordState::Replica))
     }
 
@@ -119,7 +120,8 @@ pub(crate) fn damaged(scan: &RecoveryPlan) -> Vec<Damaged<'_>> {
     damaged
 }
 
-/// Returns the options of each partition that has a choice. `tried` has one plan for each option.
+/// Returns the options of each partition that has a choice. `tried` has one trial plan for each option. `holders`
+/// returns what is known about a partition's other replicas, which decides whether deleted records can be refetched.
 pub(crate) fn compare(
     damaged: &[Damaged<'_>],
     tried: &[(OnLoss, RecoveryPlan)],
@@ -174,6 +176,7 @@ impl Trials<'_> {
                 Some(self.repair(*option, plan, logs.get(at.ok()?)?))
             })
             .collect();
+        // `later` says what happens if the operator makes no decision. It is added as the option `OnLoss::Ask`.
         let later = match &scanned.verdict {
             Verdict::Ask(_) => "Changes nothing. The broker stays unsafe to start.",
             Verdict::Refused { .. } => {
@@ -195,7 +198,7 @@ impl Trials<'_> {
         };
         options.first()?;
         let loss = LossAccount::of_log(scanned, self.holders);
-        // Refetching the whole replica would be slower than starting Kafka, which refetches only its end.
+        // If Kafka would refetch all that it truncates, `SetAside` loses ties: refetching the whole replica is slower.
         let needs_only_end = is_refetched(scanned, &loss);
         options.push(RepairOption { decision: OnLoss::Ask, loss, outcome: Ok(later.to_owned()), needs_marker: false });
         options.order_by_key(|option| (rank(option), needs_only_end && option.decision == OnLoss::SetAside));

@@ -140,7 +140,7 @@ pub(crate) enum Rest {
     Undecided,
     /// Planning finds the best option of each.
     Best,
-    /// These are their best options. They are among the decisions, and a command need not list them.
+    /// Planning has found these best options. They are also in `decisions`, and a printed command need not list them.
     Found(BTreeMap<TopicPartition, OnLoss>),
 }
 
@@ -207,7 +207,7 @@ pub(crate) struct MetadataInputs {
     pub(crate) allow_missing: bool,
     /// Whether controllers that do not answer count as stopped.
     pub(crate) assume_stopped: bool,
-    /// Whether no setting changed after the records end.
+    /// Whether the operator states that no topic setting changed after the last readable metadata record.
     pub(crate) trust_settings: bool,
 }
 

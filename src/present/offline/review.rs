@@ -215,6 +215,7 @@ fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
     worst.map_or(good("Only checkpoints change."), |(_, risk)| risk)
 }
 
+/// Says whether the plan can be undone. `room` compares the backup's size with each limit on the space for it.
 fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
     if !has_work(plan) {
         return None;
@@ -345,7 +346,8 @@ pub(crate) fn truncation_preview(plan: &RecoveryPlan, loss: &LossAccount) -> Res
 
 /// Returns the part of `loss` that `plan` causes or makes final, and a phrase for the other losses.
 fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<String>) {
-    // These plans decide about the whole broker. A new metadata log also sets the retention.
+    // These plans decide about the whole broker, so every data loss counts as theirs. Any other plan answers only for
+    // what it deletes, and for the losses in the partitions that it repairs.
     let owns_all = plan.accepts_losses()
         || plan.undoes.is_some()
         || plan.evacuation().is_some()
@@ -369,6 +371,7 @@ fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<Str
     (LossAccount { entries, unchecked, ..LossAccount::default() }, others)
 }
 
+/// Returns the body of the dialog: the effect, the plan's `own` loss, what remains, the backup and the next startup.
 fn brief_lines(plan: &RecoveryPlan, mut own: LossAccount, room: &[BackupFit]) -> Vec<PlanLine> {
     let mut effect = effect(plan);
     let is_forward = has_work(plan) && plan.undoes.is_none();
@@ -495,7 +498,7 @@ pub(in crate::present) fn details(
 ) -> Vec<PlanLine> {
     let remains = remaining(plan);
     let mut entries = account::detail_lines(loss);
-    // The only loss of its cause is given once, with its own copies and groups.
+    // If a cause has only one entry, move its detailed line up in place of the summary, so that it is not shown twice.
     let mut losses = loss_lines(plan, loss);
     for cause in [LossCause::Plan, LossCause::AlreadyLost] {
         let label = account::label(cause);

@@ -42,7 +42,8 @@ pub(crate) struct RetentionAdvice {
 }
 
 impl RetentionAdvice {
-    /// Returns the advice on a partition that was judged by its own limits, if its verdicts need one.
+    /// Returns the advice for a partition whose segments Kafka treats unexpectedly: timestamps in the past or the
+    /// future, or data that stays in the active segment. `judged` must be for its real limits, not for a preview.
     pub(crate) fn of(
         log: &RetainedLog,
         judged: &LogRetention,
@@ -67,7 +68,7 @@ impl RetentionAdvice {
         Some(Self { name: surprise.name(), bytes: None, is_routine: false, cause, steps })
     }
 
-    /// Works like [`Self::of`], but leaves the active segment to the causes of a compacted partition's size.
+    /// Works like `Self::of`, but without the advice on the active segment, which `CompactedLog::causes` gives.
     pub(crate) fn of_deletion(
         log: &RetainedLog,
         judged: &LogRetention,
@@ -136,7 +137,7 @@ impl AdviceStep {
 pub(crate) enum AdviceChange {
     /// krescue plans the change.
     Plan(AdminRequest),
-    /// Kafka's own tool sets a config for good. krescue would remind the operator to restore it.
+    /// The operator sets a permanent config with `kafka-configs.sh`. krescue would treat its own change as temporary.
     Setting { topic: String, assignment: String },
     /// Another command of krescue takes the step.
     Command(CommandLine),
@@ -234,7 +235,7 @@ fn with_space_for_copy(log: &RetainedLog, mut steps: Vec<AdviceStep>) -> Vec<Adv
     let is_setting = |step: &AdviceStep| matches!(step.change, AdviceChange::Setting { .. });
     let evidence = &log.limits.evidence;
     let missing = evidence.missing_without_delay;
-    // `fills_volume` already gives the settings for such a topic.
+    // Drop the settings if `fills_volume` gives its own, which it does for a topic that is going to fill the volume.
     if evidence.cleaner_change.is_some() && missing == 0 {
         steps.retain(|step| !is_setting(step));
     }
@@ -408,7 +409,8 @@ impl CompactedLog<'_> {
 
     fn active_segment(&self, bytes: u64) -> (String, Vec<AdviceStep>) {
         let (cause, roll) = active_segment(self.log, self.judged, self.host.now);
-        // The active segments of Kafka's own topics matter only once they are large.
+        // For an internal topic, do not advise a roll. Only a smaller `segment.bytes` is advised, once the segment is
+        // large.
         let roll = if is_internal(self.topic()) { None } else { roll };
         let smaller = smaller_segment_bytes(bytes, self.log.config.min_segment_bytes).map(|smaller| {
             let size = size_limit_text(i64::try_from(smaller).unwrap_or(i64::MAX));

@@ -92,7 +92,7 @@ impl FateTally {
         }
     }
 
-    /// Returns the bytes of the records that retention deletes now. The verdict counts the same bytes.
+    /// Returns the bytes that the next retention check deletes, without `before_log_start`, which loses no record.
     pub(crate) fn expired(&self) -> u64 {
         self.get(SegmentFate::Delete).bytes - self.before_log_start
     }

@@ -1,7 +1,7 @@
 //! Describes why a stopped broker stopped, and what could stop its next startup.
 //!
-//! Each text about the last stop has its date, so it stays true however long it is on screen. A failure of systemd
-//! itself comes with the step that ends it. Of the things that could kill a starting broker, the most likely is first.
+//! Each text about the last stop has its date, so it stays true however long it is on screen. The later functions
+//! report problems of the broker's systemd unit, each with its fix, and what could kill a starting broker.
 
 use std::path::{Path, PathBuf};
 
@@ -33,7 +33,7 @@ pub(crate) enum CauseNow {
     NoFailure,
     /// A preflight rule has seen that the cause is gone.
     Gone,
-    /// The preflight rules forbid the start, and have their own next step.
+    /// The preflight rules, which are the checks before a start, forbid the start and have their own next step.
     Blocked,
     /// The log dirs were written at this time, so a later run logged elsewhere.
     Outdated(Timestamp),
@@ -131,7 +131,8 @@ impl LastStop {
         }
     }
 
-    /// Makes a timeout of systemd the last stop. `problem` describes it, and counts only if the cause `remains`.
+    /// Replaces the last stop with a timeout of systemd. `problem` describes it, and is kept as a warning only if that
+    /// timeout has not been raised since (`remains`).
     pub(crate) fn set_timeout(&mut self, timeout: UnitTimeout, source: String, problem: &Problem, remains: bool) {
         let change = if remains { "" } else { " That limit no longer applies." };
         self.at = Some(timeout.at.rfc3339());
@@ -141,7 +142,7 @@ impl LastStop {
         };
         self.source = Some(source);
         self.text = format!("{}{change}", problem.finding.text);
-        // The dashboard's banner already quotes a problem of any other kind.
+        // `brief` is the text for the dashboard's banner. Leave it out if the banner shows `problem` anyway.
         self.brief = (!remains || problem.kind == ProblemKind::LastStop).then(|| self.text.clone());
         self.exception = None;
         self.next = remains.then(|| problem.finding.next.clone());
@@ -216,6 +217,7 @@ fn code(run: &LastRun) -> FindingCode {
     }
 }
 
+/// Returns what to do before the next start: the known remedy for the run's error, or else general advice.
 fn next(run: &LastRun, source: &str) -> String {
     let Some(cause) = run.error() else {
         return "Find what ends the broker: a timeout of its unit or pod, or the kernel's OOM killer (dmesg shows it). An offline recovery shortens the startup."

@@ -18,7 +18,8 @@ const KEEP_RECORDS: &str = "stop the broker before it writes to this partition, 
 
 const REPAIR_LOG_DIR: &str = "repair the log dir, then start the broker again";
 
-/// The most registrations that a controller refuses until the session of a killed broker expires, at the default timeout.
+/// A controller refuses a restarted broker's registration until its old session expires. At the default timeout, up to
+/// this many refusals are normal.
 const MAX_NORMAL_REFUSALS: u64 = 9;
 
 /// The description of a problem during startup.
@@ -259,7 +260,7 @@ pub(crate) fn stale(report: &StartupReport) -> Option<String> {
     (report.at.0.saturating_sub(at.0) >= STALE_MS).then(|| format!("{} {}", by.name(), text::age(at, report.at)))
 }
 
-/// Returns the numbers that a source provides, in brackets.
+/// Names what a source of progress counts for this report, as a suffix such as ` (bytes, partitions)`.
 fn provided(report: &StartupReport, source: ProgressSource) -> &'static str {
     let logs = report.dirs.iter().any(|dir| dir.logs_by == Some(source));
     match (report.bytes_by == Some(source), logs) {

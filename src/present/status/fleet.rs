@@ -112,7 +112,8 @@ impl FleetHost {
         ]
     }
 
-    /// Takes the ends of the host's partitions. Only a stopped broker reports them.
+    /// Takes the log end offsets of the host's replicas, to compare them with other hosts'. Only a stopped broker has
+    /// them.
     pub(crate) fn take_ends(&mut self) -> Option<DownHost> {
         let node_id = i32::try_from(self.node_id?).ok()?;
         Some(DownHost {
