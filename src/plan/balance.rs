@@ -97,7 +97,8 @@ pub(crate) struct Balance {
 }
 
 impl Balance {
-    /// Plans the moves. If no moves make the dirs even, it plans those that bring them clearly closer.
+    /// Plans moves from the dirs above their share (`sources`) to the others (`targets`). If no moves make the dirs
+    /// even, it plans those that bring them clearly closer.
     pub(crate) fn plan(loads: &[DirLoad], tolerance: u8) -> Self {
         let mut dirs = shares(loads);
         let mut sources = Vec::new();
@@ -223,7 +224,7 @@ impl Side {
         self.distance(bytes).saturating_sub(self.slack)
     }
 
-    /// Returns the most bytes that can still be moved without leaving the tolerance on the other side.
+    /// Returns the most bytes that it can still give or take, without passing its share by more than `slack`.
     fn limit(&self) -> u64 {
         let limit = self.gap.saturating_add(self.slack).min(self.room);
         limit.saturating_sub(self.moved)
@@ -237,7 +238,7 @@ struct MovablePartition {
     bytes: u64,
 }
 
-/// The index of an item, and the index of its target.
+/// The index of an *item*, which is a `MovablePartition`, and the index of the target dir that it moves to.
 type Move = (usize, usize);
 
 /// The state of all log dirs during a search.

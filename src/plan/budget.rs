@@ -1,8 +1,9 @@
 //! The space budget of one volume: what is free, what the broker's startup and repairs need, and how fast it fills.
 //!
-//! Cleanups ask it how many bytes are missing, and moves ask how many they may add. A *flood* is one topic that fills
-//! the volume, and a *limit* is a lower retention setting that ends the growth. A volume is *served* while the broker
-//! runs on it. A *catch-up* is what the followers must fetch from their leaders after the startup.
+//! A cleanup asks it how many bytes to free, and a move of partitions how many it may add. A *flood* is one topic that
+//! fills the volume, and a *limit* is a lower retention setting that ends the growth. A volume is *served* while the
+//! broker runs on it. A *catch-up* is what the followers must fetch from their leaders after the startup. The *repairs*
+//! are krescue's work on the stopped broker's files, such as a recovery, which needs free space too.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -30,7 +31,7 @@ const SHORT_REPAIR_SECONDS: u64 = 120;
 const RESERVE_DIVISOR: u64 = 4;
 /// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
 const HEADROOM_DIVISOR: u64 = 20;
-/// A remedy is worth a step if it frees one part in this many of the volume.
+/// An action is worth suggesting to the operator if it frees one part in this many of the volume.
 const STEP_DIVISOR: u64 = 100;
 
 /// The budget of one volume. The default stands for a volume of which nothing is known.
@@ -49,7 +50,7 @@ pub(crate) struct VolumeBudget {
     pub(crate) catch_ups: BTreeMap<String, u64>,
     /// The part of the catch-up that may be records which the leaders have deleted.
     pub(crate) doubtful: Option<DoubtfulCatchUp>,
-    /// The bytes that the repairs before the start lack.
+    /// How many more bytes must be free before the repairs can run.
     pub(crate) repairs: u64,
     /// The bytes that the startup and the log cleaner's first copies lack together. No record is deleted for them.
     pub(crate) cleaner: u64,
@@ -57,14 +58,14 @@ pub(crate) struct VolumeBudget {
     pub(crate) incoming: u64,
     /// The rate at which the producers write to the volume.
     pub(crate) bytes_per_second: u64,
-    /// The future of the volume if all rates continue. A plan must not assume that they end.
+    /// The bytes that will be written and deleted over time, if the producers keep their current rates.
     pub(crate) curve: Curve,
     pub(crate) flood: Option<Flood>,
     /// The topics that fill the volume together, internal ones too.
     pub(crate) growers: Vec<String>,
     /// The growth of all topics together, as opposed to a flood. It is known only for a volume that a cleanup frees.
     pub(crate) ordinary: Option<OrdinaryGrowth>,
-    /// The projection behind these figures.
+    /// The measurements and the forecast of the volume, from which these figures were computed.
     pub(crate) pressure: Option<Pressure>,
 }
 
@@ -93,7 +94,7 @@ impl VolumeBudget {
         Self { reserved: space.reserved(), ..Self::of_size(space.used().saturating_add(space.free), space.free) }
     }
 
-    /// Returns the budget of a volume whose broker needs no start.
+    /// Returns the budget of a measured volume, without any bytes for a startup.
     pub(crate) fn of(pressure: &Pressure) -> Self {
         let topics = pressure.shares.iter().filter(|share| share.cause.topic().is_some());
         Self {
@@ -110,7 +111,7 @@ impl VolumeBudget {
         }
     }
 
-    /// Returns the budget of a volume that Kafka must load first, with the need among `needs` that is its own.
+    /// Returns the budget of a stopped broker's volume. `needs` says for each volume what the startup will write.
     pub(crate) fn before_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Self {
         let budget = Self::of(pressure);
         match needs.iter().find(|need| need.dirs.iter().any(|dir| pressure.holds(dir))) {
@@ -127,15 +128,18 @@ impl VolumeBudget {
         self.total.saturating_sub(self.free)
     }
 
-    /// Returns the bytes that the repairs lack, or that the broker lacks to run until a new retention has its effect.
+    /// Returns the fewest bytes that a cleanup must free, which is 0 if the repairs can run, and the broker can start
+    /// and take writes for `SHORT_SECONDS`. Otherwise it adds room for what the leaders receive during the repairs.
     ///
-    /// Even an idle broker writes its metadata log. Producers that need more than the headroom must slow down.
+    /// New records count only up to `headroom`, because faster producers must be slowed instead. Even without
+    /// producers, the broker needs some space for its metadata log.
     pub(crate) fn missing(&self) -> u64 {
         let lack = |growth: u64| self.startup.saturating_add(growth).max(self.idle_need()).saturating_sub(self.free);
         if self.repairs == 0 && lack(self.curve.need(SHORT_SECONDS).min(self.headroom())) == 0 {
             return 0;
         }
-        // The cleanup deletes what retention would, and the leaders keep growing. Room for both avoids a second one.
+        // Count all writes, and not only the net growth: the cleanup takes away the segments that retention would have
+        // freed next. Add the backlog that the followers will fetch, so that no second cleanup is needed.
         let rate = self.peak_bytes_per_second();
         let writes = rate.saturating_mul(SHORT_SECONDS).max(self.curve.need(SHORT_SECONDS));
         let backlog = rate.saturating_mul(SHORT_REPAIR_SECONDS);
@@ -143,13 +147,13 @@ impl VolumeBudget {
         lack(writes.min(self.headroom()) + backlog.min(self.headroom())).max(self.repairs)
     }
 
-    /// Returns the bytes that are missing until a limit has acted, if it is set once the broker runs.
+    /// Returns the bytes to free so that the broker can start, get a limit, and run until that limit frees space.
     pub(crate) fn missing_until_limit(&self) -> u64 {
         let seconds = self.limit_seconds() + SHORT_REPAIR_SECONDS;
         self.startup.saturating_add(self.peak_bytes_per_second().saturating_mul(seconds)).saturating_sub(self.free)
     }
 
-    /// Returns the bytes that a startup adds for good. A flood's limit deletes what that topic fetches.
+    /// Returns `startup`, or during a flood only the catch-up of other topics: the flood's limit will delete its own.
     pub(crate) fn lasting_startup(&self) -> u64 {
         let Some(flood) = self.growing_topic() else { return self.startup };
         self.catch_ups.iter().filter(|(topic, _)| *topic != flood).map(|(_, bytes)| bytes).sum()
@@ -166,13 +170,13 @@ impl VolumeBudget {
         self.retention_delay_s() + STEP_SECONDS
     }
 
-    /// Returns the seconds until the newest limit has freed space, unless it has had that time.
+    /// Returns the seconds until the limit that was set last should have freed space, or `None` if that time is over.
     pub(crate) fn limit_due_in(&self) -> Option<u64> {
         let age = self.pressure.as_ref()?.limit_age?;
         (age < self.retention_delay_s()).then(|| self.retention_delay_s() - age)
     }
 
-    /// Checks whether a broker without producers could run.
+    /// Checks whether the free space is enough for a broker to which no producer writes.
     pub(crate) fn holds_idle_broker(&self) -> bool {
         self.free >= self.idle_need()
     }
@@ -186,10 +190,10 @@ impl VolumeBudget {
         self.pressure.as_ref().map_or(0, |pressure| pressure.projection.delay_s())
     }
 
-    /// Returns the bytes that moves may add. The volume then stays below the limit while it catches up and grows for
-    /// an hour.
+    /// Returns the bytes of partitions that may be moved here, so that the volume stays below the usage that moves may
+    /// cause (`move_limit`) while it catches up and grows for an hour.
     pub(crate) fn move_room(&self) -> u64 {
-        // Producers that need more than the reserve get a limit anyway. No record is deleted to leave them room.
+        // Cap the room that is kept for growth, because faster producers get a retention limit anyway.
         let growth = self.curve.need(GOAL_SECONDS).min(self.total / RESERVE_DIVISOR).max(self.incoming);
         move_limit(self.total).saturating_sub(self.used().saturating_add(self.startup).saturating_add(growth))
     }
@@ -199,7 +203,7 @@ impl VolumeBudget {
         self.total / HEADROOM_DIVISOR
     }
 
-    /// Returns the fewest bytes that are worth a step.
+    /// Returns the fewest bytes that an action must free to be worth suggesting.
     pub(crate) fn least_step(&self) -> u64 {
         self.total / STEP_DIVISOR
     }

@@ -1,4 +1,4 @@
-//! The one proof that a leader has a copy of a stopped replica's records.
+//! Checks how many of a stopped replica's records its running leader has too, so that losing them here loses no data.
 //!
 //! Offsets alone prove nothing: after an unclean election, the leader has other records at the same offsets. Two
 //! replicas of one topic id have the same record at an offset if they have the same leader epoch there.
@@ -101,6 +101,7 @@ impl LeaderComparison {
         }
     }
 
+    /// Returns the result, or `None` if the logs cannot be compared or this replica might not fetch from that leader.
     pub(crate) fn proof(&self) -> Option<CopyProof> {
         if !self.will_refetch {
             return None;
@@ -141,7 +142,8 @@ impl CopyProof {
         end <= self.same_until
     }
 
-    /// Checks whether the leader continues a log that has lost its offsets `log_end..end`.
+    /// Checks whether this replica can fetch its lost offsets `log_end..end` again: the leader matches it up to
+    /// `log_end`, and reaches `end`.
     ///
     /// A recovery drops the epochs of a lost tail, so only the part that is left can be compared.
     pub(crate) fn refills(self, log_end: Offset, end: Offset) -> bool {

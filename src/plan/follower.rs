@@ -268,6 +268,8 @@ pub(crate) struct EpochSearch {
     found: Vec<EpochEntry>,
 }
 
+/// The search bisects for the replica's `Latest` epoch. It then finds the `StartOf` each epoch, newest first, by asking
+/// where the epoch before it ends.
 #[derive(Debug, Clone, Copy)]
 enum SearchStage {
     /// Every epoch below `low` has an answer, and none above `high`.
@@ -320,6 +322,7 @@ impl EpochSearch {
         };
     }
 
+    /// Returns the stage that finds the start of `epoch`. Epoch 0 needs no question: it starts where the log does.
     fn before(&mut self, epoch: i32) -> SearchStage {
         match epoch {
             1.. => return SearchStage::StartOf(epoch),

@@ -1,11 +1,10 @@
 //! Decides the *hand-over*, which is what a plan leaves for Kafka's next startup so that Kafka need not recover the
 //! logs again: an empty last segment, and the clean shutdown marker.
 //!
-//! The marker also decides whether the controller trusts a broker's replicas. A broker that registers with the epoch of
-//! its last run stays an eligible leader replica, which the controller elects without comparing logs. Kafka sends that
-//! epoch only if the clean shutdown marker of every log dir has it. So an apply empties the marker of a log dir before
-//! it shortens a replica there, and an undo restores the epoch last. An empty marker still spares the log dir a
-//! recovery.
+//! The marker also holds the broker epoch of the last run. A broker that registers with that epoch stays an eligible
+//! leader replica, which the controller elects without comparing logs. Kafka sends the epoch only if the marker of
+//! every log dir has it. So an apply empties the marker of a log dir before it shortens a replica there, and an undo
+//! restores the epoch last. An empty marker still spares the log dir a recovery.
 //!
 //! Whether a replica is shortened is derived from the plan's verdicts and steps, so a stored plan needs no field for
 //! it.
@@ -57,7 +56,8 @@ impl PartitionPlan {
             return;
         };
         let names = rolled_files(end);
-        // A job tells its progress from the files, which it cannot if one is deleted and created again.
+        // Do nothing if the last segment is empty already, or if one of the new names exists. A resumed apply reads its
+        // progress from the files, which it cannot if one is deleted and created again.
         if base >= end || self.stamps.iter().any(|stamp| names.contains(&stamp.name)) {
             return;
         }
@@ -74,7 +74,7 @@ impl PartitionPlan {
         }
     }
 
-    /// Undoes [`Self::roll`], which depends on the other partitions of the log dir.
+    /// Removes the steps that [`Self::roll`] added, if the plan ends with them.
     pub(crate) fn unroll(&mut self) {
         let (Some(end), Some((earlier, last))) = (self.log_end_offset, self.steps.split_last_chunk::<3>()) else {
             return;

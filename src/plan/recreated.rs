@@ -1,4 +1,5 @@
 //! Recognizes a checkpoint's entries that belong to a deleted topic of the same name, or to a replica that moved away.
+//! The old high watermark would make the new, shorter log look as if it had lost records.
 //!
 //! The evidence is the old topic's `-delete` directory, or the metadata log. If `log.segment.delete.delay.ms` is
 //! shorter than `replica.high.watermark.checkpoint.interval.ms`, the directory may be gone. krescue can then report the
@@ -6,7 +7,7 @@
 //! seconds to create the new topic's directories. If the date in `meta.properties` shows that a recent copy changed
 //! the file times, krescue reports the records as lost.
 //!
-//! This matters because the old topic's high watermark would make the new, shorter log look as if it had lost records.
+//! Copying a log dir gives its files new times, so the times count as evidence only if the log dir is no copy.
 
 use crate::terms::Timestamp;
 
@@ -57,6 +58,7 @@ impl PartitionPast {
             Some(CurrentDir::CreatedAt(created)) => {
                 let is_by_kafka =
                     self.recreated_at.is_some_and(|time| time.0.abs_diff(created / 1_000_000) <= CREATION_MS);
+                // The entry is of an earlier dir if the present one was created after the entry was written or dropped.
                 let since = if is_replaced || is_by_kafka { self.checkpointed_at } else { dropped_at };
                 since.is_some_and(|since| created > since) && !is_copy()
             }

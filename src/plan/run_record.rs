@@ -12,6 +12,6 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct RunRecord {
     /// When it was written, in milliseconds since the Unix epoch.
     pub(crate) at: i64,
-    /// The topics that the operator has spared.
+    /// The topics whose records the operator has excluded from deletion.
     pub(crate) spared: BTreeSet<String>,
 }

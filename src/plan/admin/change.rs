@@ -20,7 +20,7 @@ const MIN_RETENTION_MS: i64 = 60_000;
 /// A retention size below this many bytes per partition is treated as a likely mistake.
 const MIN_RETENTION_BYTES: i64 = 1 << 20;
 
-/// The risk class of stored plans depends on these exact words.
+/// The note that stands for `deletes_later` in a stored plan. Loading compares the text, so it must not change.
 const DELETES_LATER: &str = "No record is past the new limit yet, but Kafka will delete sooner.";
 
 /// The broker's setting that cordons log dirs (KIP-1066).
@@ -137,7 +137,7 @@ impl AdminChange {
         self.loss.bytes == Some(0) && self.loss.records.unwrap_or(0) == 0
     }
 
-    /// Checks whether the cluster already is as the plan would leave it. A restore always drops its saved values.
+    /// Checks whether applying the plan would have no effect. A restore always has one: it drops the saved old values.
     pub(crate) fn changes_nothing(&self) -> bool {
         match &self.act {
             _ if self.restores.is_some() => false,
@@ -299,7 +299,7 @@ impl AdminChange {
         self.can_be_restored() && self.keep_request().is_some() && !self.only_keeps_more()
     }
 
-    /// Checks whether the plan limits a topic by size and by no time. That is a lasting fix for a full volume.
+    /// Checks whether the plan sets only a size limit, perhaps with `segment.bytes`, that does not empty the topic.
     pub(crate) fn limits_size(&self) -> bool {
         let is_limit = |change: &KeyChange| {
             matches!(change.key.as_str(), "retention.bytes" | "local.retention.bytes")

@@ -120,8 +120,7 @@ impl AdminChange {
 }
 
 impl AdminAction {
-    /// Returns the longest time until the log cleaner acts, if the action sets only `max.compaction.lag.ms`. The
-    /// retention check has no part in that.
+    /// Returns the longest wait for the log cleaner in ms, if the action sets only a short `max.compaction.lag.ms`.
     pub(crate) fn cleaner_wait_ms(&self) -> Option<u64> {
         let Self::TopicConfigs { changes, .. } = self else {
             return None;
@@ -195,7 +194,8 @@ impl BrokerResult {
     }
 }
 
-/// For each broker, by when its logs had shrunk by how many bytes. Both rise from entry to entry.
+/// Remembers when each broker's logs were seen to shrink, to tell when the files are gone. Each entry has a time and
+/// the total bytes that were deleted by then.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct DeletionTimes {
     by_broker: BTreeMap<i32, Vec<(Timestamp, u64)>>,
@@ -251,6 +251,7 @@ impl DeletionTimes {
         } else {
             None
         };
+        // If nothing is freed, the logs grew by more than was deleted, the check is to come, or it found no segment.
         let reason = if of.records > 0 && of.now > Some(of.before) {
             NothingFreed::Refilled
         } else if checked_by.is_none_or(|deadline| sample.at < deadline) {

@@ -17,7 +17,7 @@ pub(crate) struct PendingLimit {
     pub(crate) topic: String,
     /// The keys and their values.
     pub(crate) set: Vec<(String, String)>,
-    /// Whether krescue has sized it. Another host may have set a lower one by the time that it can be sent.
+    /// Whether krescue, and not the operator, chose the values. See `is_met` for the difference.
     pub(crate) is_proposed: bool,
 }
 
@@ -49,7 +49,7 @@ impl PendingLimit {
         RETENTION_KEYS.iter().any(|key| self.value(key).is_some_and(|value| value >= 0))
     }
 
-    /// Checks whether it is for the topic of `other`, and sets no limit that is lower or that `other` lacks.
+    /// Checks whether this deletes no more than `other`: the topic is the same, and no retention limit is lower or new.
     pub(crate) fn keeps_as_much_as(&self, other: &Self) -> bool {
         let is_no_lower = |key: &&str| match (self.value(key), other.value(key)) {
             (None | Some(..0), _) => true,
@@ -63,7 +63,7 @@ impl PendingLimit {
         WhatIf { retention_ms: self.value("retention.ms"), retention_bytes: self.value("retention.bytes") }
     }
 
-    /// Returns its effect on a volume.
+    /// Returns these settings as an input for the forecast of a volume's usage.
     pub(crate) fn change(&self) -> VolumeChange {
         VolumeChange {
             limits: [(self.topic.clone(), self.what_if())].into(),

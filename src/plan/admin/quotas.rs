@@ -27,7 +27,7 @@ impl QuotaLevel {
         Self::new([(CLIENT_ID, client_id)])
     }
 
-    /// Returns the user before the client id.
+    /// Returns the level in the form of the admin protocol, with the user before the client id.
     pub(crate) fn entity(&self) -> QuotaEntity {
         self.0.clone().into_iter().rev().collect()
     }
@@ -110,7 +110,8 @@ impl ProducerQuotas {
         }
     }
 
-    /// Returns the quota of a producer, in the order of Kafka's `ClientQuotaManager`. `None` is a name without a quota.
+    /// Returns the quota that applies to a producer, in the order of Kafka's `ClientQuotaManager`. `None` stands for a
+    /// user or client id that has no quota of its own.
     pub(crate) fn winner(&self, user: Option<&str>, client_id: Option<&str>) -> Option<(&QuotaLevel, u64)> {
         let users = [Some((USER, user)), Some((USER, None)), None];
         let clients = [Some((CLIENT_ID, client_id)), Some((CLIENT_ID, None)), None];
@@ -132,7 +133,7 @@ impl ProducerQuotas {
         self.applying(None).into_iter().map(|quota| quota.1).max()
     }
 
-    /// Checks whether a low default is missing, and would give every producer a low quota.
+    /// Checks whether setting a low default quota would slow every producer: there is none yet, and all others are low.
     ///
     /// Kafka does not report who writes, so a producer with a high quota of its own may be the one that floods.
     pub(crate) fn lacks_only_a_default(&self, is_low: impl Fn(u64) -> bool) -> bool {
@@ -141,7 +142,8 @@ impl ProducerQuotas {
             && self.applying(None).into_iter().all(|quota| Some(quota) == default || is_low(quota.1))
     }
 
-    /// Returns the level that limits `client_id` to `rate`, if a higher default for users overrides its own level.
+    /// Returns the level that must be set too for `client_id` to be limited to `rate`. Kafka prefers a default quota
+    /// for users to any quota for a client id alone, so a higher one would override the new quota.
     pub(crate) fn level_to_lower(&self, client_id: Option<&str>, rate: u64) -> Option<QuotaLevel> {
         let (level, _) = self.winner(None, client_id).filter(|quota| quota.0.0.contains_key(USER) && quota.1 > rate)?;
         // Lowering the default itself would slow the other clients too.

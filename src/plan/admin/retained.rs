@@ -32,7 +32,7 @@ pub(crate) struct Retained {
 }
 
 impl Retained {
-    /// Checks whether the estimates look ahead too far for their history.
+    /// Checks whether the estimates are unreliable, because the time kept is far longer than `history_ms`.
     pub(crate) fn is_rough(&self) -> bool {
         matches!(self.after, TimeKept::TimeLimit(ms) | TimeKept::SizeLimit(ms) if self.history_ms.is_some_and(|history| !is_proved_by(history, ms)))
     }
@@ -45,7 +45,7 @@ pub(crate) struct TopicLimits {
     pub(crate) bytes: Option<u64>,
 }
 
-/// How many bytes of a partition are younger than each of some ages in ms. The last pair is for the whole log.
+/// Pairs of an age in ms and the bytes of a partition that are younger, by rising age. The last is for the whole log.
 pub(crate) type BytesByAge = Vec<(u64, u64)>;
 
 impl TopicLimits {
@@ -63,6 +63,7 @@ impl TopicLimits {
         }
     }
 
+    /// Estimates the total size of `logs` once they have reached these limits. Returns `None` without logs or limits.
     pub(crate) fn space(self, logs: &[BytesByAge]) -> Option<u64> {
         let sizes = logs.iter().filter_map(|log| {
             self.ms.map(|ms| interpolate(log.iter().copied(), ms)).into_iter().chain(self.bytes).min()

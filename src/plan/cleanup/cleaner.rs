@@ -1,7 +1,8 @@
 //! Estimates what Kafka's log cleaner would free of a partition, and the space that it needs for that.
 //!
 //! The cleaner writes a compacted *copy* of the segments before it deletes them, which can fill the volume. The
-//! estimate is for a run now, or for the runs that the cleaner makes soon after a stopped broker starts.
+//! estimate is for a run now, or for the runs that the cleaner makes soon after a stopped broker starts. A *short lag*
+//! is the low `max.compaction.lag.ms` that krescue suggests to force a run.
 
 use std::path::PathBuf;
 
@@ -141,6 +142,7 @@ impl CleanerRun {
         if all.bytes == 0 {
             return Self::default();
         }
+        // Each new tombstone is taken to remove one cleaned record of average size.
         let freed_of_cleaned = |part: UncompactedPart| {
             let deleted = whole(float(part.tombstones.count) * cleaned_record_bytes(log, &dirty).unwrap_or(0.0));
             deleted.saturating_add(tombstones.expired.bytes).min(dirty.clean_bytes)
@@ -150,6 +152,7 @@ impl CleanerRun {
         let can_run = is_cleaner_running(log) && !dirty.is_passed_over;
         let share = most_kept(log, dirty.clean_bytes, all.bytes);
         let key_set = log.limits.evidence.kept.map_or(0, |kept| kept.key_set_bytes.saturating_mul(KEY_SET_MARGIN));
+        // The copy has the cleaned part, the new tombstones, and the new values that may not be overwritten.
         let kept = |part: UncompactedPart| {
             let values = whole(share * float(part.value_bytes())).saturating_add(key_set).min(part.value_bytes());
             dirty.clean_bytes + (part.bytes - part.value_bytes()) + values
@@ -202,7 +205,8 @@ fn most_kept(log: &RetainedLog, cleaned_bytes: u64, new_bytes: u64) -> f64 {
     if !is_internal(&log.facts.topic_partition.topic) {
         return at_most.unwrap_or(1.0);
     }
-    // Internal topics have few keys, unless a cleaned part of some size shows otherwise.
+    // Kafka's internal topics rewrite few keys, so assume that nothing new stays, unless the cleaned part is large
+    // enough to show otherwise.
     if is_proved_by(cleaned_bytes, new_bytes) { at_most.unwrap_or(0.0) } else { 0.0 }
 }
 
@@ -271,7 +275,7 @@ pub(crate) fn most_missing_for_copy(logs: &[&RetainedLog], delay: DeleteDelay, f
     missing_for_copy(logs, &|log| CleanerRun::of(log, Tombstones::default(), now), delay, free)
 }
 
-/// Works like [`missing_for_copy`] for the runs that may have begun. A later change of the lag does not end those.
+/// Works like [`missing_for_copy`], but only for logs that are due or being copied. No new setting stops those runs.
 pub(crate) fn missing_for_begun_runs(logs: &[&RetainedLog], free: u64, now: Timestamp) -> u64 {
     let may_have_begun = |log: &&RetainedLog| {
         let part = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part();

@@ -44,7 +44,7 @@ impl StaleFiles {
         if self.kind == UsageKind::StrayDirs { DeletionCost::Stray } else { DeletionCost::Leftover(self.kind) }
     }
 
-    /// Checks whether they are in the list of what can be freed. A stray dir needs a plan of its own.
+    /// Checks whether a cleanup may select these files. Stray dirs are deleted only on a request for strays.
     pub(crate) fn is_offered(&self) -> bool {
         self.proof == StaleProof::Proved && self.kind != UsageKind::StrayDirs
     }
@@ -62,7 +62,7 @@ pub struct FreeableSegment {
     pub freed: u64,
     /// Its largest timestamp, as retention sees it.
     pub largest_timestamp: Timestamp,
-    /// Whether retention deletes it at the next pass.
+    /// Whether it can be deleted without loss: retention or the leader deletes it anyway, or it is in tiered storage.
     pub past_retention: bool,
 }
 
@@ -259,8 +259,8 @@ impl LeaderCopy {
         LeaderOnDisk { start: self.local_start, end: self.log_end, bytes: self.bytes }
     }
 
-    /// Returns `known` with the segments that the leader has deleted marked as past retention, or `None` if that adds
-    /// none.
+    /// Marks the segments of `log` below the leader's log start offset as deletable without loss. `known` has the
+    /// segments that are deletable already. Returns the extended list, or `None` if no further segment is marked.
     pub(crate) fn deleted_segments(&self, log: &RetainedLog, known: Option<&FreeableLog>) -> Option<FreeableLog> {
         let facts = &log.facts;
         if is_protected(facts, &log.limits) {

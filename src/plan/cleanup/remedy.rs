@@ -31,7 +31,7 @@ pub(crate) const MAX_SUGGESTIONS: usize = 3;
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 
-/// The kinds of remedies that a cleanup takes by itself if it is allowed to. Files that are not Kafka's are not among them.
+/// The values of `cleanup --also`: the kinds of remedies that the automatic selection takes only if it is allowed to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Also {
     Backups,
@@ -156,7 +156,7 @@ impl Remedy {
         Self { action, freed, is_marked: false, within_ms: Some(0), brokers: Vec::new() }
     }
 
-    /// Returns the list of a volume that no broker serves. The `others` keep their indexes.
+    /// Returns `others`, followed by one row for each deletion. That is the list of a volume that no broker serves.
     pub(crate) fn list(mut others: Vec<Self>, deletions: Vec<DirDeletion>) -> Vec<Self> {
         for deletion in deletions {
             let marked = deletion.marked;
@@ -169,7 +169,7 @@ impl Remedy {
         if let RemedyAction::Delete(deletion) = &self.action { Some(deletion) } else { None }
     }
 
-    /// Marks up to `count` of the first pieces of a deletion. Any other remedy stays as it is.
+    /// Marks the first `count` segments or groups of stale files of a deletion. Any other remedy stays as it is.
     pub(crate) fn mark_pieces(&mut self, count: usize) {
         let RemedyAction::Delete(deletion) = &mut self.action else { return };
         deletion.marked = count.min(deletion.pieces.len());
@@ -177,7 +177,7 @@ impl Remedy {
         self.freed = if self.is_marked { deletion.freed() } else { deletion.whole() };
     }
 
-    /// Returns by how much the volume has more space once the broker has caught up.
+    /// Returns `freed`, plus the catch-up that a move sends elsewhere, or minus what an emptied replica fetches again.
     pub(crate) fn gain(&self) -> u64 {
         match self.action {
             RemedyAction::Move { catch_up, .. } => self.freed.saturating_add(catch_up),
@@ -197,8 +197,8 @@ impl Remedy {
         }
     }
 
-    /// Returns the log dir and the partition that it takes whole. Nothing else of that partition can be selected with
-    /// it.
+    /// Returns the log dir and the partition that a move or an emptied replica removes completely. Nothing else of that
+    /// partition can be selected with it.
     pub(crate) fn partition(&self) -> Option<(&Path, &TopicPartition)> {
         match &self.action {
             RemedyAction::Move { partition, from, .. } => Some((from, partition)),
@@ -207,7 +207,7 @@ impl Remedy {
         }
     }
 
-    /// Checks whether it takes the directory `dir_name` of `log_dir` whole.
+    /// Checks whether it removes all records of the directory `dir_name` from `log_dir`.
     pub(crate) fn takes(&self, log_dir: &Path, dir_name: &str) -> bool {
         self.partition().is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
     }
@@ -341,7 +341,7 @@ impl Remedy {
         Some(AdminRequest::Configs { topic: topic.clone(), set, reset: Vec::new() })
     }
 
-    /// Adds its effect on the volume to `change`.
+    /// Adds what it frees or limits to `change`, from which the forecast shows the volume after the selected remedies.
     pub(crate) fn added_to(&self, mut change: VolumeChange) -> VolumeChange {
         match &self.action {
             RemedyAction::Fit(fit) => change = fit.change(),
@@ -359,7 +359,7 @@ impl Remedy {
         change
     }
 
-    /// Checks whether it is a limit that no record has reached yet.
+    /// Checks whether it sets a retention limit that deletes nothing now, but will as the topic grows or ages.
     pub(crate) fn deletes_only_later(&self) -> bool {
         self.loses_records() && self.is_limit() && self.freed == 0
     }
@@ -444,7 +444,7 @@ impl Remedy {
 }
 
 impl Fit {
-    /// Returns the request that sets its limits, if it has any.
+    /// Returns the request that gives each topic of this fit its shorter `retention.ms`, or `None` if none gets one.
     pub(crate) fn request(&self) -> Option<AdminRequest> {
         let topics = self.shortened().map(|(topic, seconds)| {
             let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];

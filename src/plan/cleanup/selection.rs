@@ -23,7 +23,7 @@ use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::{PolicyEvidence, RetainedLog};
 use crate::terms::{Offset, Order as _, Timestamp, TopicPartition};
 
-/// Everything that can be selected.
+/// Everything that can be selected: stale files, the oldest segments of `logs`, and the remedies in `others`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Candidates<'a> {
     pub(crate) stale: &'a [StaleFiles],
@@ -71,7 +71,7 @@ impl Selection {
         self.plan.is_empty() && self.marked().next().is_none()
     }
 
-    /// Takes the space of the selected moves from `rooms`, which all volumes of a plan share.
+    /// Subtracts the selected moves from the free space of their destinations, before the next volume selects its own.
     pub(crate) fn occupy(&self, rooms: &mut [MoveDestination]) {
         for remedy in self.marked() {
             if let RemedyAction::Move { to, .. } = &remedy.action
@@ -127,7 +127,8 @@ impl CleanupPlan {
     }
 }
 
-/// How much deleting a segment of valid records loses, in ascending order.
+/// How much deleting a segment of valid records loses, in ascending order. `Read` means that every consumer group has
+/// read it, and `SoleCopy` that no other broker is known to have an in-sync replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RecordRisk {
     Read,
@@ -268,7 +269,7 @@ impl<'a> Candidates<'a> {
         selector.finish()
     }
 
-    /// Selects for a goal, with no choices of the operator.
+    /// Selects for `goal` with the default choices: as many bytes as it names, or all rows of the kind that it names.
     pub(crate) fn select_for(&self, goal: &CleanupGoal) -> Selection {
         let mut candidates = *self;
         let mut marks = Marks::default();
@@ -299,7 +300,7 @@ impl<'a> Candidates<'a> {
         selection
     }
 
-    /// Returns the obstacle that keeps the most bytes of one topic among `logs`, with that topic and the bytes.
+    /// Explains why `selection` frees no more of `logs`. Returns the reason and the topic with the most bytes left.
     pub(crate) fn obstacle<'l>(
         &self,
         logs: impl Iterator<Item = &'l RetainedLog>,
@@ -371,7 +372,7 @@ impl<'a> Candidates<'a> {
         self.logs.iter().enumerate().filter(is_emptied).map(|(_, log)| log).collect()
     }
 
-    /// Returns the candidates of one volume, whose moves can use `rooms`.
+    /// Returns the candidates of one volume. `rooms` is the space on other volumes that its moves can use.
     pub(crate) fn on(&self, part: &VolumePart, rooms: &[MoveDestination]) -> VolumeList<'a> {
         let stale = self.stale.iter().enumerate().filter(|(_, files)| part.log_dirs.contains(&files.log_dir));
         let (stale_indexes, stale) = stale.map(|(at, files)| (at, files.clone())).unzip();
@@ -419,7 +420,8 @@ struct Taken {
     is_whole: bool,
 }
 
-/// A selection that is under way.
+/// A selection that is under way. Each `take_*` method adds one row, and each `fill_with_*` method adds rows of one
+/// kind until `gain` reaches `target`.
 struct Selector<'a> {
     all: Candidates<'a>,
     target: u64,

@@ -1,7 +1,8 @@
 //! Finds, sizes and lists the remedies that free a volume while a running broker keeps serving it.
 //!
 //! A *remedy* is one way to free space, such as a move or a lower retention, and is one *row* of the list. A topic
-//! *floods* the volume if it alone fills it. The *route* is the list of steps that krescue suggests.
+//! *floods* the volume if it alone fills it. The *route* is the list of steps that krescue suggests. A *roll* closes a
+//! topic's active segments, so that Kafka can delete or compact them. `Pressure` is a volume's usage and forecast.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -26,7 +27,7 @@ use crate::terms::{Order, Timestamp, TopicPartition};
 
 const MAX_MOVES: usize = 3;
 const MAX_TOPICS: usize = 10;
-/// Kafka has forgotten a renamed file that is still there this long after its delay.
+/// A deleted file that still exists this long after `file.delete.delay.ms` no longer counts as about to be freed.
 const OVERDUE_MS: u64 = 600_000;
 /// The list says why a compacted topic has no row if it fills the volume, or takes one part in this many of it.
 const LARGE_DIVISOR: u64 = 10;
@@ -89,7 +90,8 @@ impl RemedyList {
         }
     }
 
-    /// Sets the target, which is the `asked` amount or a proposed one, and the bytes that Kafka is already freeing.
+    /// Sets `target` to the `asked` bytes, or else to what brings the volume down to `GOAL_PERCENT`. It keeps the
+    /// `pending` bytes that Kafka is already freeing only if they are many, or enough by themselves.
     pub(crate) fn note_pending(&mut self, pending: u64, asked: Option<u64>) {
         let least = VolumeBudget::of(&self.pressure).headroom();
         self.target = asked.unwrap_or_else(|| self.shortage(GOAL_PERCENT).max(least));
@@ -138,7 +140,8 @@ impl RemedyList {
     }
 }
 
-/// The facts about a volume and its broker.
+/// The inputs for the list of the volume `pressure`. `volumes` are all volumes of the broker, this one too, and `files`
+/// are the ready-made rows that delete backups and files which are not Kafka's.
 pub(crate) struct ServedVolume<'a> {
     pub(crate) pressure: &'a Pressure,
     pub(crate) volumes: &'a [Pressure],
@@ -220,6 +223,7 @@ impl ServedVolume<'_> {
         remedies.retain(|remedy| !(remedy.loses_records() && is_spared(remedy)));
 
         let worth = budget.least_step().min(asked.unwrap_or_else(|| list.needed()).saturating_sub(pending));
+        // Find a topic that needs no row: its settings already make its next write roll segments that free enough.
         let rolling = topics.iter().find(|of| {
             let floods = budget.topic() == Some(of.name);
             let logs =
@@ -311,7 +315,7 @@ impl ServedVolume<'_> {
         row.topic().is_some_and(|topic| self.missing_for_copy(topic, delay_of(row)) == 0)
     }
 
-    /// Returns the row for a compacted topic that would fill the volume, or whose next copy would.
+    /// Returns the row of lasting settings for a compacted topic that would fill the volume, or whose next copy would.
     fn keep_compacted(&self, of: &TopicLogs<'_>) -> Option<Remedy> {
         let change = self.pressure.cleaner_change(of.name)?;
         let freed = |log: &&RetainedLog| {
@@ -351,7 +355,8 @@ impl ServedVolume<'_> {
         Some(self.topic_row(of, action, freed, within_ms))
     }
 
-    /// Returns why the cleaner cannot shrink a topic. The rows in `without_room` lack only the room for its copy.
+    /// Returns why no row shrinks a large or growing compacted topic. `without_room` has the rows that were left out
+    /// because the cleaner's copy would not fit.
     fn cleaner_obstacle(&self, of: &TopicLogs<'_>, without_room: &[Remedy]) -> Option<CleanerObstacle> {
         let rows = without_room.iter().filter(|row| row.topic() == Some(of.name));
         let row_delay = rows.map(delay_of).min_by_key(|delay| self.missing_for_copy(of.name, *delay));
@@ -385,6 +390,7 @@ impl ServedVolume<'_> {
         is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes, is_confirmed })
     }
 
+    /// Returns the bytes that removing `log` frees: its size without what hard links or snapshots keep in use.
     fn unheld(&self, log: &RetainedLog) -> u64 {
         log.facts.bytes().saturating_sub((self.held)(log, usize::MAX))
     }
@@ -420,6 +426,7 @@ impl ServedVolume<'_> {
         enough * MIB
     }
 
+    /// Returns a row that affects only this broker, and frees its space within `delay` ms.
     fn local(&self, action: RemedyAction, freed: u64, delay: u64) -> Remedy {
         Remedy { within_ms: Some(delay), brokers: self.broker.into_iter().collect(), ..Remedy::new(action, freed) }
     }
@@ -456,6 +463,7 @@ impl ServedVolume<'_> {
         })
     }
 
+    /// Returns the row that lowers the topic's `retention.bytes` just enough to free `amount`.
     fn retention(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
         of.logs.first().filter(|log| can_shorten(log, &self.pressure.dirs))?;
         let bytes = self.limit_for(&of.logs, amount);

@@ -101,7 +101,7 @@ impl LossEvidence {
     /// Returns the evidence for a start of the broker, which has this `account`.
     pub(crate) fn of_start(account: &LossAccount) -> Self {
         let mut missing = account.unchecked.clone();
-        // Startup reads no flushed batch, and retention deletes only expired records.
+        // These checks do not matter: startup reads no flushed batch, and retention deletes only expired records.
         missing.remove(&Unchecked::FlushedBatches);
         missing.remove(&Unchecked::Retention);
         let has_lost_records = account.entries.iter().any(LossEntry::is_data_loss);
@@ -168,7 +168,8 @@ fn missing_checks(plan: &RecoveryPlan, account: &LossAccount) -> BTreeSet<Unchec
     if unread.is_empty() || !unread.into_iter().all(is_skipped) {
         return missing;
     }
-    // The operator has left partitions out. The plan answers only for the others, which the account does not single out.
+    // Only partitions that the operator left out are unread, and the claim is not about those. So the batches count as
+    // checked. The log ends do not, if a selected partition has no high watermark after a crash.
     missing.remove(&Unchecked::Batches);
     let crashed = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
     let mut selected = crashed.flat_map(|dir| &dir.partitions).filter(|log| {

@@ -28,7 +28,8 @@ pub(crate) enum LossOutlook {
 }
 
 impl LossAccount {
-    /// Returns what the partitions of `plan` show. It names no consumer groups, and knows nothing about retention.
+    /// Lists the records that the partitions of `plan` lose. `holders` returns what is known about a partition's other
+    /// replicas. The account names no consumer groups, and knows nothing about retention.
     pub(crate) fn of_plan(
         plan: &RecoveryPlan,
         outlook: LossOutlook,
@@ -166,7 +167,7 @@ impl<'a> LogLosses<'a> {
         LossEntry { last_offset: None, count: Count::at_least(records), ..entry }
     }
 
-    /// Returns an entry for offsets of which no log end offset can prove a copy.
+    /// Returns an entry for `range`. Whether other brokers have it is unknown, unless this is the only replica.
     fn entry(&self, range: (Option<Offset>, Option<Offset>), cause: LossCause, state: RecordState) -> LossEntry {
         let entry = LossEntry::new(&self.log.dir_name, range, cause, state);
         LossEntry { other_copies: self.holders.copies_of_range(), ..entry }
@@ -234,7 +235,8 @@ impl<'a> LogLosses<'a> {
         Some(self.entry((Some(first), None), LossCause::StartupRecovery, RecordState::Valid))
     }
 
-    /// Returns the entry for everything from `first` on. `cuts` are its findings, and `valid` its intact records.
+    /// Returns the entry for the lost end of the log, from `first` on. `cuts` are the findings that remove it, and
+    /// `valid` counts its intact records. The count is exact only if the log is dense and the scan shows its old end.
     fn cut_from<'f>(
         &self,
         first: Option<Offset>,
@@ -375,7 +377,8 @@ impl<'a> LogLosses<'a> {
         Some(LossEntry { bytes, other_copies, ..LossEntry::new(&self.log.dir_name, range, LossCause::Plan, state) })
     }
 
-    /// Returns the entry for the other replicas, if they follow the plan's change once this broker leads.
+    /// Returns a copy of `entry` for the other replicas, which delete the same records if this broker leads after the
+    /// plan has truncated its log or raised its log start offset.
     fn spread(&self, entry: &LossEntry) -> Option<LossEntry> {
         // No other replica deletes a tail that only this one has.
         let shares_tail = entry.other_copies != OtherCopies::None
@@ -422,7 +425,7 @@ fn exact_if(is_exact: bool, entry: LossEntry) -> LossEntry {
     }
 }
 
-/// Returns the entry of a replica that is set aside, and a second one for the records that its leader lacks.
+/// Returns the entry of a replica that moves to the quarantine whole, and one for the records that its leader lacks.
 ///
 /// `end` is the offset after its acknowledged records, if that is known.
 fn set_aside_entries(log: &PartitionPlan, holders: &Holders, bytes: u64, end: Option<Offset>) -> Vec<LossEntry> {
@@ -484,7 +487,7 @@ impl Holders {
         self.copies_of_tail(first, end)
     }
 
-    /// Returns whether other brokers keep a range that no log end offset can prove.
+    /// Returns the other copies of a range that was not compared: `None` for the only replica, or else `Unknown`.
     pub(crate) fn copies_of_range(&self) -> OtherCopies {
         if self.is_sole_replica() { OtherCopies::None } else { OtherCopies::Unknown }
     }

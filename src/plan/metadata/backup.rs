@@ -237,7 +237,8 @@ impl Backup {
                 || ids.any(|id| image.topic_name(id).is_some()))
     }
 
-    /// Checks whether restoring the backup loses less than `advice`, which uses only the node's own records.
+    /// Checks whether restoring the backup loses less than `advice`, a repair that uses only the node's own records.
+    /// The backup must have all of the node's changes, unless the node has lost its feature levels or all its topics.
     pub(crate) fn improves_on(&self, node: &LocalNode, advice: RecommendedRepair) -> bool {
         let own = node.records.fullest();
         let end = self.records.end;

@@ -333,8 +333,8 @@ impl LocalNode {
         Some(QuorumState::encode_without_vote(LeaderEpoch(epoch?), None))
     }
 
-    /// Returns the topics with records in stray dirs, if the log has the cluster's whole history and never created
-    /// them.
+    /// Returns the topics that have records in `-stray` dirs, although the log is complete from offset 0 and never
+    /// created them. They are from before this log began.
     pub(crate) fn topics_before_log(&self) -> BTreeSet<&str> {
         let records = &self.records;
         if !records.has_whole_history || !records.is_whole() {

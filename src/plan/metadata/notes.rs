@@ -13,6 +13,7 @@ use crate::metadata::inspection::{AccessKind, CreatedTwice, LogEnd, ReadableReco
 use crate::plan::preflight::{METADATA_LOG_DIR, QuorumRole};
 use crate::terms::{CommandLine, Placeholder, Timestamp};
 
+/// Returns the hint that copying another node's intact log is better than a rebuild.
 pub(super) fn prefer_copy() -> String {
     format!(
         "If another node has an intact metadata log, its copy loses nothing: {}",
@@ -31,7 +32,7 @@ fn warning(code: FindingCode, text: impl Into<String>) -> Finding {
     Finding::new(code, Severity::Warning, text)
 }
 
-/// Says what cannot be rebuilt, and what that means for access to the cluster.
+/// Returns the findings that say which settings and ACLs a rebuild loses, and who has access to the cluster afterward.
 pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec<Finding> {
     let acls = records.state.count(AccessKind::Acl);
     let kept = format!(
@@ -132,7 +133,8 @@ pub(super) fn partitions(offline: &[String], emptied: &[String]) -> Vec<Finding>
     findings
 }
 
-/// Says what is lost if a copy is older than it should be.
+/// Warns that the changes after `end`, where the copied log ends, are lost. `sees_partitions` says whether the copy was
+/// compared with the partition dirs of a broker.
 pub(super) fn end_of_copy(end: Timestamp, sees_partitions: bool) -> Finding {
     let mut text = format!(
         "The copy ends at {}. Settings, ACLs and credentials that changed later get their old values, and an old \

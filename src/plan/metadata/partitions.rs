@@ -17,7 +17,7 @@ use crate::metadata::{MetadataImage, PartitionImage, TopicImage};
 use crate::plan::{DirRepair, hex};
 use crate::terms::{LeaderEpoch, TopicPartition, Uuid};
 
-/// Epochs grow by this much. Elections without a write leave no trace on disk, and clients remember their epochs.
+/// A rebuild raises epochs by this much, because clients may remember elections that left no trace on disk.
 pub(super) const EPOCH_MARGIN: i32 = 1000;
 /// The directory id of a replica whose broker has not reported its log dir yet.
 const UNASSIGNED_DIRECTORY: Uuid = Uuid(1_u128.to_be_bytes());
@@ -61,7 +61,7 @@ impl MergedTopic<'_> {
         let recorded = self.recorded_partition(number);
         let holders = self.holders.get(&number).map_or(&[][..], Vec::as_slice);
         let mut replicas: BrokerIds = recorded.map_or_default(|partition| partition.replicas.clone());
-        // Each replica on a new node takes the place of one whose directory is gone.
+        // Each replica found on an unassigned node was reassigned there, so drop one node that has no directory.
         let mut moves = self.newcomers(number).count();
         replicas.retain(|node| {
             let has_left = moves > 0 && reported.contains(node) && !holders.iter().any(|(id, _)| id == node);

@@ -68,6 +68,7 @@ const ALL_RESOURCES: [(AclResource, &str); 6] = [
 const ALL_OPTIONS: &str =
     "--cluster --topic '*' --group '*' --transactional-id '*' --delegation-token '*' --user-principal '*'";
 
+/// The result of a rebuild: the encoded records of the snapshot, the replicas that they assign, and the messages.
 #[derive(Default)]
 pub(super) struct Rebuilt {
     pub(super) values: Vec<Vec<u8>>,
@@ -75,6 +76,8 @@ pub(super) struct Rebuilt {
     pub(super) findings: Vec<Finding>,
 }
 
+/// The inputs of a rebuild. `authority` says whether the dirs or the records win where they differ, and `known` which
+/// recorded topic settings can be trusted.
 pub(super) struct Rebuild<'a> {
     pub(super) node: &'a LocalNode,
     pub(super) inputs: &'a MergeInputs<'a>,
@@ -458,8 +461,9 @@ struct AddedAcls {
 }
 
 impl AddedAcls {
-    /// Closes what may have lost its ACLs. If the records are a state that the operator has chosen to return to
-    /// (`is_chosen_state`), those are only the `unrecorded_topics`.
+    /// Adds deny ACLs for the resources that `allow.everyone.if.no.acl.found` could open, and ACLs that let the nodes
+    /// reach each other. If the operator has chosen to return to the recorded state (`is_chosen_state`), as with a
+    /// backup, only the `unrecorded_topics` are denied.
     fn protect(
         inputs: &MergeInputs<'_>,
         records: &ReadableRecords,

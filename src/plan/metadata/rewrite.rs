@@ -79,7 +79,7 @@ impl<'a> MergeInputs<'a> {
         }
     }
 
-    /// Returns which settings of `records` are right. `is_located` is set if no record is missing after the last loss.
+    /// Returns which settings of `records` can be trusted. `is_located` means that no record is missing at their end.
     pub(super) fn known(&self, records: &ReadableRecords, is_located: bool) -> Result<KnownSettings, MetadataRefusal> {
         match (self.trust_settings, records.is_whole()) {
             (true, true) => Ok(KnownSettings::All),
@@ -138,6 +138,7 @@ pub(crate) fn plan_merge<'a>(
     let lacks_end = node.may_lack_end();
     let is_exact = records.losses.is_empty() && !lacks_dirs && records.image.feature(METADATA_VERSION).is_some();
     let sees_partitions = inputs.brokers().next().is_some();
+    // Refuse a rebuild of a log that has lost no record and knows every partition dir.
     let is_own_exact = if inputs.copy.is_some() {
         let own = KnownPartitions::of_records(&node.records);
         inputs.own.log.is_intact && !inputs.replicas().any(|replica| own.lacks(replica))
@@ -156,6 +157,7 @@ pub(crate) fn plan_merge<'a>(
             )
             .hint(format!("See whether it needs another repair: {}", CommandLine::metadata_check())));
     }
+    // If nothing is lost and the records do not contradict each other, they go into the snapshot unchanged.
     let has_fault = node
         .inspection()
         .is_some_and(|log| log.damage.is_empty() && log.snapshot_damage.is_none() && log.replayed.fault.is_some());

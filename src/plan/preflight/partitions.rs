@@ -232,9 +232,9 @@ fn clock(facts: &StartupFacts) -> Option<Problem> {
     })
 }
 
-/// Checks whether healthy Kafka cannot have left a segment of `segment_bytes` without its index `file`.
+/// Checks whether the missing index `file` is a defect. `exists` says whether the directory has a file of some name.
 pub(crate) fn is_index_lost(file: &str, segment_bytes: u64, exists: impl FnOnce(&str) -> bool) -> bool {
-    // Kafka creates the offset index just before a segment's first write, and the cleaner renames the `.log` first.
+    // An empty segment may have no index yet, and the cleaner renames the index's `.swap` after the `.log`.
     segment_bytes > 0 && !exists(&format!("{file}{SWAP_SUFFIX}"))
 }
 

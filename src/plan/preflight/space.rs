@@ -86,7 +86,7 @@ impl OnVolume<'_> {
         self.dirs.iter().map(|dir| dir.logs().count() as u64).sum()
     }
 
-    /// Returns the inodes that startup needs, and those that also last for the next segments.
+    /// Returns the free inodes that startup needs, and a higher number that also leaves some for the next segments.
     fn inode_needs(&self) -> (u64, u64) {
         let needed = self.dirs.iter().map(|dir| new_files(dir)).sum::<u64>() + TEMPORARY_FILES;
         let comfortable = (self.logs() * BLOCKS_PER_LOG + TEMPORARY_FILES).max(SpaceFacts::MIN_SPARE_INODES);
@@ -239,7 +239,7 @@ pub(crate) struct SpaceNeed {
     pub(crate) catch_up: u64,
     /// The same for each topic.
     pub(crate) catch_ups: BTreeMap<String, u64>,
-    /// The bytes that must be free, because Kafka has failed with less.
+    /// The free bytes that are required because Kafka has already run out of space here. It is 0 otherwise.
     pub(crate) after_failures: u64,
     /// The least that Kafka's own startup needs.
     minimum: u64,
@@ -295,7 +295,7 @@ impl SpaceNeed {
         self.minimum.saturating_add(self.catch_up).max(self.after_failures).saturating_sub(self.free)
     }
 
-    /// Returns what is missing once `gain` is freed. That is nothing if the verdict would then allow the start.
+    /// Returns the bytes still missing once `gain` is freed, or 0 if the volume then has no [`Self::problem`].
     pub(crate) fn missing_after(&self, gain: u64) -> u64 {
         if gain < self.blocking() { self.missing().saturating_sub(gain) } else { 0 }
     }

@@ -1,6 +1,7 @@
 //! Finds partition directories that the cluster metadata does not assign to this broker.
 //!
-//! The checkpoints and the `-delete` dirs show the past of a broker's partitions: see [`PartitionHistory`].
+//! Kafka renames such a *stray* to `-stray` at startup. [`PartitionHistory`] says which partitions the broker had
+//! before, to tell a dir that lost its records from one that Kafka had not finished creating.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -167,6 +168,7 @@ fn stray_reason(
 /// What the checkpoints and the `-delete` dirs show about the past of a broker's partitions.
 #[derive(Default)]
 pub(crate) struct PartitionHistory {
+    /// The partitions in any checkpoint. `written` has those with an offset above 0.
     listed: BTreeSet<TopicPartition>,
     written: BTreeSet<TopicPartition>,
     /// The partitions in the high watermarks. The other checkpoints can keep the entry of a deleted partition.
@@ -202,7 +204,8 @@ impl PartitionHistory {
                         is_moving_in: false,
                         recreated_at: None,
                     };
-                    // The rules ask only about partitions without records on disk.
+                    // Skip the entry of a deleted partition. `Absent` is right, because the rules ask only about
+                    // partitions without records on disk.
                     if !past.is_of_deleted_dir(|| Some(CurrentDir::Absent), || *is_copy == Some(true)) {
                         history.written.extend((offset.0 > 0).then(|| partition.clone()));
                         history.served.extend((file.name == HIGH_WATERMARK_CHECKPOINT).then(|| partition.clone()));

@@ -188,7 +188,8 @@ impl Recovery {
         Ok(end)
     }
 
-    /// Returns the name of the last segment's time index, if the log has lost its end and that index has not.
+    /// Returns the name of the last segment's time index, if the log ends below its recovery point and that index has
+    /// entries past the `end`.
     fn time_index_beyond(&self, state: &RecoveryState, base: Offset, end: Offset) -> Result<Option<String>, Interrupt> {
         if self.inputs.recovery_point <= Some(end) {
             return Ok(None);
@@ -200,7 +201,7 @@ impl Recovery {
         Ok(last.is_some_and(|entry| base.plus(i64::from(entry.relative_offset)) >= end).then_some(name))
     }
 
-    /// A wrong index of a cleanly closed log is reported, unless Kafka's exact result was requested.
+    /// Checks whether to report wrong indexes: only after a clean shutdown, and without a decision or a truncation.
     fn checks_indexes(&self) -> bool {
         self.inputs.is_clean() && self.inputs.on_loss == OnLoss::Ask && self.inputs.truncation.is_none()
     }
@@ -231,7 +232,7 @@ impl Recovery {
         {
             // While this plan itself deletes valid records, the loss is reported in full.
             let is_settled = state.loss.reasons.is_empty() && self.inputs.truncation.is_none();
-            // Zeros hold nothing that a decision could keep.
+            // Count the bytes that recovery truncates. Zeros do not count, because no repair could restore them.
             let cuts = state.findings.iter();
             let cuts = cuts.filter(|finding| finding.code != FindingCode::ZeroTail);
             let bytes = cuts.clone().map(|cut| cut.lost_bytes).sum();

@@ -57,7 +57,7 @@ pub struct Recovery {
     pub(crate) is_tiered: bool,
     /// Whether cutting a corrupt or torn batch below the high watermark needs a decision, like cutting valid records.
     pub(crate) protects_acknowledged: bool,
-    /// The segments whose invalid end no repair can restore.
+    /// The `.log` files whose invalid last bytes no repair can restore, so that truncating them needs no decision.
     lost_tails: Vec<String>,
     /// How much of the replica its leader is proved to have.
     pub(crate) proof: Option<CopyProof>,
@@ -70,6 +70,7 @@ pub struct Recovery {
     /// The data that the interrupted phase needs before it runs again.
     pending: VecDeque<Need>,
     state: RecoveryState,
+    /// The verdict with which planning has ended early, as for a log that Kafka cannot load.
     stopped: Option<Verdict>,
     /// The result of Kafka's own recovery. Set only when planning restarts to leave the damage in place.
     kafka_outcome: Option<KafkaOutcome>,
@@ -251,7 +252,7 @@ impl Recovery {
         let set_aside = self.is_set_aside();
         let may_ask = self.stopped.is_none() || self.kafka_outcome.is_some() || set_aside;
         let asked = if may_ask { self.decision() } else { None };
-        // The decision cannot be applied, and the computed steps do not match Kafka's recovery either.
+        // The operator's decision was refused. The steps were simulated for it and are not Kafka's, so drop them.
         let reopened = asked.as_ref().is_some_and(|(ask, _)| !ask.accepted)
             && matches!(self.inputs.on_loss, OnLoss::CutHere | OnLoss::Leave | OnLoss::SetAside);
         let untouched = (self.stopped.is_some() && !set_aside) || no_effect || reopened;

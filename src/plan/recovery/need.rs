@@ -189,7 +189,8 @@ impl SuppliedFacts {
         }
     }
 
-    /// Limits the memory of a scan that is kept for a later phase. That phase replays the events that were dropped.
+    /// Keeps a scan for a later phase, but drops its producer events once the kept ones exceed 5 MiB. That phase then
+    /// reads them again.
     pub(super) fn put_aside(&mut self, base_offset: Offset) {
         const MAX_KEPT_BYTES: usize = 5 << 20;
         if let Some(scan) = self.scans.get_mut(&base_offset) {

@@ -20,7 +20,7 @@ use crate::terms::{Offset, Order as _};
 /// Sorts a piece's `.log` after its indexes. Without them, Kafka would scan the piece as soon as it opens it.
 const PIECE_RANK: u8 = 10;
 
-/// Returns the steps from `listing` to the dir of `state`, in their order.
+/// Returns the ordered steps that turn the files of `listing` into the simulated directory of `state`.
 pub(super) fn steps(listing: &[DirEntry], state: &RecoveryState, on_loss: OnLoss) -> Vec<Step> {
     let dir = &state.dir;
     let order = StepOrder::new(state, on_loss);
@@ -340,7 +340,8 @@ impl<'a> StepOrder<'a> {
         }
     }
 
-    /// Returns the sort key of a step. `renamed_to` holds the targets of all renames.
+    /// Returns the sort key of a step. Its second part, the *class*, groups the steps of a stage that may share one
+    /// sync. `renamed_to` holds the targets of all renames.
     fn key(&self, step: &Step, renamed_to: &BTreeSet<&str>) -> Key {
         if let StepAction::Rename { to } = &step.action
             && self.is_of_hidden(to, FileKind::Log)

@@ -55,6 +55,7 @@ fn hold_unproven(log: &LogFacts, mut known: LogRetention, assumed: &LogRetention
     LogRetention { totals, ..known }
 }
 
+/// Gives each segment of one log its verdict, oldest first. `victims` says how many of them retention deletes.
 struct Evaluator<'a> {
     passes: Passes<'a>,
     victims: Victims,
@@ -101,7 +102,7 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Names the older segment that will still be there when a kept one passes its limit.
+    /// Sets `held_by` of a kept segment to the older one that will still block its deletion when it passes its limit.
     fn wait_for_older(&self, index: usize, judged: &mut SegmentRetention) {
         use RetentionReason::{HighWatermark, NotUploaded, Size, Time};
         if judged.verdict != RetentionVerdict::Keep {
@@ -148,6 +149,7 @@ impl Evaluator<'_> {
         let wanted = self.wanted(index, over_bytes);
         let future = self.is_future(index);
         let (verdict, reason) = match self.blocker {
+            // Without a blocker, this is the oldest segment that stays, so the cause is in the segment itself.
             None if wanted && !self.passes.is_committed(index) => (Held, RetentionReason::HighWatermark),
             None if wanted && !self.passes.may_leave_local(index) => (Held, RetentionReason::NotUploaded),
             None if future => (Held, RetentionReason::FutureTimestamp),

@@ -33,7 +33,7 @@ impl LateWrite {
         let writes = segments.iter().zip(written).enumerate();
         let late = writes.filter_map(|(index, (segment, &at))| {
             let delay = at.0.saturating_sub(segment.largest_timestamp.0);
-            // A replica that is fetched again writes its oldest segments just before they expire.
+            // A refetched replica writes old segments late too, so those count only if they were expired on arrival.
             let least = if index == newest {
                 (limit - limit / 10).max(USUAL_DELAY_MS)
             } else {
@@ -95,6 +95,7 @@ impl Surprise {
     }
 }
 
+/// Reports a recent write whose segment the time limit deletes within a day, because its records arrived old.
 fn old_timestamps(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Surprise> {
     let write = log.limits.evidence.late_write?;
     let segment = judged.segments.get(write.segment)?;
@@ -149,6 +150,7 @@ fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> O
     (high_watermark >= obstacle_end).then_some(end.min(high_watermark))
 }
 
+/// Reports a compacted partition whose bytes are nearly all in the active segment, so that only a roll is missing.
 fn active_segment(log: &RetainedLog, judged: &LogRetention) -> Option<Surprise> {
     let facts = &log.facts;
     let active = log.facts.segments.last()?;

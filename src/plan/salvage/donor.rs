@@ -97,9 +97,11 @@ pub(crate) struct DonorCheck<'a> {
     is_only_copy: bool,
     /// Whether the copy continues past the checkpoints, to the end of the donor's matching batches.
     takes_all: bool,
+    /// Whether the donor has shown a batch that equals a neighbor, which ties its log to this one.
     has_neighbor: bool,
     /// Whether `leader-epoch-checkpoint` lists the epoch of the last copied batch.
     has_listed_epoch: bool,
+    /// Whether a damaged batch still had the checksum or the checksummed bytes of the donor's batch.
     has_checksum: bool,
     /// Whether the copied batches have a gap, as where the donor's own damage was skipped.
     is_discontinuous: bool,
@@ -137,7 +139,7 @@ impl<'a> DonorCheck<'a> {
         self.neighbors.iter().all(Option::is_none)
     }
 
-    /// Checks whether batches are taken beyond the bytes of the range.
+    /// Checks whether the copy may be longer than the damaged range, because the file has lost its end.
     fn refills(&self) -> bool {
         self.is_short() || self.takes_all && self.segment.is_dense_at(self.range.first_offset)
     }
@@ -256,7 +258,7 @@ impl<'a> DonorCheck<'a> {
         Ok(size)
     }
 
-    /// Returns the length of the torn tail after the copied batches. The rest of a foreign file is no tail.
+    /// Returns the bytes left after the copied batches if they are a torn tail, and not another file's contents.
     pub(crate) fn tail(&self) -> u64 {
         let is_foreign = self.range.starts_foreign() && !self.has_checksum;
         if self.is_at_tail() && !is_foreign { self.left() } else { 0 }
@@ -303,7 +305,8 @@ impl<'a> DonorCheck<'a> {
             && after.is_none_or(|after| epoch <= after)
     }
 
-    /// Compares a batch with what is left at its place. A damaged header contradicts nothing.
+    /// Checks that the damaged bytes at the batch's place do not contradict it. They do if their header is equal but
+    /// for the checksum, and the contents differ: the donor then has other records, as after a different compaction.
     fn matches_remains(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> bool {
         let theirs = batch.header();
         let position = self.range.position + self.copied;

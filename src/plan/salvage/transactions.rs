@@ -187,11 +187,14 @@ impl TransactionTracker {
         self.snapshots.last_key_value().is_some_and(|(offset, _)| *offset > gap.last)
     }
 
+    /// Checks whether the log has any transactional producer.
     pub(crate) fn exist(&self) -> bool {
         !self.producers.is_empty()
     }
 
-    /// Returns the markers to write, by offset. Call this once, after the last batch.
+    /// Returns the markers to write into the gaps, by offset: the aborts that a `.txnindex` lists, the proven commits,
+    /// and the operator's decisions. Any other transaction that may have ended in a gap causes a refusal. Call this
+    /// once, after the last batch.
     pub(crate) fn markers(
         &mut self,
         evidence: &TransactionEvidence<'_>,
@@ -203,7 +206,7 @@ impl TransactionTracker {
         }
         let mut markers = self.listed_aborts(evidence);
         let mut missing = self.missing(evidence, &aborted);
-        // Proven markers choose first, and among them the one that must come earliest.
+        // Each marker takes the first free offset in its window. Proven commits go first, the earliest deadline first.
         missing.order_by_key(|missing| (!missing.is_committed, missing.window.end, missing.first_offset));
         let mut refusals = Vec::new();
         let mut unused: BTreeSet<Offset> = evidence.decisions.keys().copied().collect();

@@ -14,7 +14,7 @@ use crate::plan::retention::host::fitting_segment_bytes;
 const OTHER_FILES_DIVISOR: u64 = 10;
 /// Two log dirs may share a volume if their free bytes differ by less than one part in this many of its size.
 const SAME_VOLUME_DIVISOR: u64 = 200;
-/// A topic keeps at least one part in this many of the space that it can use now. The rest is not its fault.
+/// A proposed limit leaves a topic at least one part in this many of its own bytes plus the free space.
 pub(crate) const MIN_KEPT_DIVISOR: u64 = 4;
 
 /// A log dir, as its broker reports it.
@@ -94,8 +94,8 @@ impl BrokerSpace {
         Some(self.capacity.saturating_sub(self.used.saturating_sub(bytes)) / MIN_KEPT_DIVISOR / partitions)
     }
 
-    /// Returns the share of their retention that topics can keep here. Each comes with the factor by which it grows
-    /// until it levels off. Returns `None` if the broker has none of them.
+    /// Returns the share of their retention with which `topics` fill this broker to `GOAL_PERCENT`. Each comes with its
+    /// final size divided by its present one. Returns `None` if the broker has none of them.
     pub(super) fn kept_share<'a>(&self, topics: impl Iterator<Item = (&'a str, f64)>) -> Option<f64> {
         let mut now = 0_u64;
         let mut level = 0.0;

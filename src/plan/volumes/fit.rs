@@ -1,8 +1,10 @@
 //! Finds the topic settings with which a volume fits.
 //!
 //! A volume *fits* if its projected usage levels off with space to spare. A `Fit` shortens the retention of the large
-//! topics by the same share until it does. A `SizeLimit` is the `retention.bytes` for a topic that *floods* the volume,
-//! which means that it alone fills it. A *rescue* need only hold for hours, and a *lasting* limit for good.
+//! topics by the same share until it does, such as from 7 days to 6 and from 14 to 12. A `SizeLimit` is the
+//! `retention.bytes` for a topic that *floods* the volume, which means that it alone fills it. A *rescue* need only
+//! hold for hours, and a *lasting* limit for good. `relief` gives a volume's peak usage under a candidate limit, after
+//! the best moves to other volumes.
 //!
 //! A [`CleanerChange`] has the settings with which a compacted topic and the log cleaner's copies fit. Each candidate
 //! is judged by the volume's projection, so a topic that has the settings is no longer expected to fill the volume.
@@ -41,7 +43,7 @@ const SHARE_STEP: f64 = 0.93;
 /// A new time limit is at least ten of one of these units, in seconds.
 const UNITS: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
 
-/// The limit for all brokers counts if it is at most this many times what this broker needs.
+/// A limit computed from all brokers' reports is used only if it is at most this many times this broker's own.
 const MAX_SHARED_FACTOR: u32 = 2;
 /// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
 const MIN_CUT_DIVISOR: u64 = 8;
@@ -188,8 +190,8 @@ pub(crate) struct OrdinaryGrowth {
 }
 
 impl OrdinaryGrowth {
-    /// Returns by how many thousandths `topic` is shortened if it loses its records until `time`, or `None` if that is
-    /// not its part.
+    /// Returns the thousandths of its history that `topic` loses if its records until `time` are deleted. Returns
+    /// `None` if the topic is not one of these, or would keep less than `MIN_KEPT`.
     pub(crate) fn cut(&self, topic: &str, time: Timestamp) -> Option<u64> {
         let left = age(time, self.at) / float(*self.kept.get(topic)?).max(1.0);
         (left >= MIN_KEPT).then(|| whole((1.0 - left) * 1000.0))
@@ -281,7 +283,8 @@ struct CleanerEffect {
 }
 
 impl Pressure {
-    /// Returns the topics that share the cost, if the volume is tight and nothing else is the cause.
+    /// Returns the large topics that a cleanup shortens together, if the volume is nearly full or filling, and no topic
+    /// floods it or has just doubled.
     pub(crate) fn ordinary_growth(&self) -> Option<OrdinaryGrowth> {
         if !self.is_tight() || self.bytes_per_s() == 0 || self.flood().is_some() || !self.growers().is_empty() {
             return None;
@@ -322,7 +325,7 @@ impl Pressure {
             let postponing = judged.iter().find(|(change, effect)| change.lag_ms.is_none() && postpones(effect));
             return postponing.map(|(change, _)| *change);
         };
-        // The projection has no time between a log becoming due and its run.
+        // Leave room for the writes while the cleaner sleeps, which the projection does not model.
         let backlog = bytes_per_s * float(CLEANER_BACKOFF_MS) / 1000.0 / float(self.projection.capacity);
         let enough = (CLEANER_GOAL - backlog).max(lowest + MIN_SAVING / 2.0);
         let (change, effect) = fitting.into_iter().find(|(_, effect)| effect.level <= enough)?;
@@ -384,6 +387,7 @@ impl VolumeLayout {
         let mut tried = fit.clone();
         tried.shorten_to(MIN_SHARE);
         let bytes: u64 = tried.shortened().map(|(topic, _)| topic.bytes).sum();
+        // `least` is the lowest usage that shortening can reach. The goal is the first candidate that is not below it.
         let mut least = peak(&tried).max(projection.used.saturating_sub(whole(float(bytes) * (1.0 - MIN_KEPT))));
         if fit.segment_bytes.is_some() {
             // On a nearly full volume, the first goal would leave the rolled segments no time to expire.
@@ -480,6 +484,7 @@ impl VolumeLayout {
             is_rescue && current.cleaner.delete_delay_ms > 0 && self.relief(volume, &lowest.change()).peak > goal;
         let limit = |bytes| SizeLimit { bytes, ..lowest.clone() };
         let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
+        // Bisect for the highest limit whose peak meets the goal. `enough` starts at the lowest limit to propose.
         let mut too_high = self.volumes.iter().map(|volume| volume.capacity).max()?;
         while too_high > enough + enough / 64 {
             let middle = (u128::from(enough) * u128::from(too_high)).isqrt().try_into().ok()?;
@@ -496,6 +501,7 @@ impl VolumeLayout {
             bytes = largest.next_multiple_of(unit_of(largest));
         }
         let fits = |tried| peak(tried) <= tolerated;
+        // The limit applies to all brokers of the topic, so prefer one that is computed from their reports.
         let shared = match self.horizon {
             Horizon::Lasting => self.shared_size_limit(topic, segment, bytes, fits),
             Horizon::Rescue(_) => {
@@ -516,7 +522,7 @@ impl VolumeLayout {
         Some(SizeLimit { kept_s: projection.seconds_in(topic, bytes), ..limit(bytes) })
     }
 
-    /// A lasting limit is a round number. A rescue gives up at most a hundredth for one.
+    /// Rounds a limit down: by at most a tenth if it is lasting, and by at most a hundredth for a rescue.
     fn rounded(&self, bytes: u64) -> u64 {
         match self.horizon {
             Horizon::Lasting => rounded_bytes(bytes),
@@ -530,7 +536,7 @@ impl VolumeLayout {
         match self.horizon {
             Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
             Horizon::Rescue(_) => {
-                // It can use another percent if the settings, and so the growth, of all topics are known.
+                // A rescue may fill one more percent of the volume if the settings of all topics are known.
                 let is_unknown = |source: &UsageSource| {
                     source.cause.topic().is_some() && !source.limits.deletes && !source.limits.is_compacted
                 };

@@ -154,7 +154,8 @@ pub(crate) struct VolumeSamples {
 }
 
 impl VolumeSamples {
-    /// Remembers the sizes in `load` and `folders`, and gives `load` all that was seen so far.
+    /// Records the current sizes of the active segments and of the `folders` that are not Kafka's. It then writes the
+    /// history into `load`: each replica's samples, whether its retention is stuck, and the growth of other files.
     pub(crate) fn note(&mut self, load: &mut VolumeLoad, folders: &[FolderSample]) {
         let now = load.now;
         let mut before = std::mem::take(&mut self.logs);
@@ -205,13 +206,13 @@ impl VolumeSamples {
         self.folders.keys().map(PathBuf::as_path)
     }
 
-    /// Checks whether files in other folders have just grown fast enough to use up `free` bytes in two days.
+    /// Checks whether files outside of the partitions and the sampled folders would use up `free` bytes in two days.
     pub(crate) fn has_unnamed_growth(&self, free: u64) -> bool {
         let named: u64 = self.folders.values().map(|folder| folder.1.rate(IDLE)).sum();
         float(self.rest.rate(IDLE).saturating_sub(2 * named)) * 2.0 * DAY > float(free)
     }
 
-    /// Checks whether the samples show the rates at `now`.
+    /// Checks whether a sample is old enough to measure a rate against, and recent enough to show the one at `now`.
     pub(crate) fn is_current(&self, now: Timestamp) -> bool {
         self.rest.0.iter().any(|sample| (MIN_PERIOD + 0.4..MAX_RECENT).contains(&age(sample.0, now)))
     }
@@ -314,6 +315,7 @@ struct DayChange {
 }
 
 impl DayChange {
+    /// Estimates the growth after deletions. If the files do not show what was deleted, all writes count as `doubt`.
     fn of(replica: &ReplicaLoad, writes: &Trace, until: Timestamp) -> Self {
         let limits = limits_of(&[replica], until);
         let span = writes.span();

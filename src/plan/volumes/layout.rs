@@ -23,11 +23,11 @@ pub(crate) const RESCUE_SECONDS: u64 = 12 * 3_600;
 const RESCUE_PERCENT: u64 = 98;
 /// A rescue is sampled at this many times.
 const RESCUE_SAMPLES: i32 = 32;
-/// A flood continues while it writes one part in this many of its last day's growth during a rescue.
+/// A flood is still going on if `RESCUE_SECONDS` at its rate write one part in this many of its last day's growth.
 const ONGOING_DIVISOR: f64 = 3.0;
-/// A size limit holds a flood if its topic keeps less than this share of its time limit.
+/// A topic counts as a flood if its size limit keeps less than this share of the time that `retention.ms` allows.
 const LIMITED_FLOOD_SHARE: f64 = 0.3;
-/// Until its oversized segments have expired, a volume may be this many percent above its level.
+/// Usage may exceed the goal by this many percent until the segments larger than `segment.bytes` have expired.
 pub(super) const OVERSHOOT_PERCENT: u64 = 12;
 /// The future is sampled at this many times in its first part, and at this many in the rest.
 const EARLY_SAMPLES: i32 = 5;
@@ -70,7 +70,7 @@ pub(crate) struct VolumeMove {
     pub(crate) to: usize,
 }
 
-/// What the best moves make of a volume.
+/// The moves that relieve a volume most, and its usage after them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MoveRelief {
     pub(crate) moves: Vec<VolumeMove>,
@@ -85,7 +85,8 @@ pub(crate) struct MoveRelief {
 pub(crate) struct VolumeLayout {
     pub(crate) horizon: Horizon,
     pub(super) volumes: Vec<Projection>,
-    /// The topics that flood a volume. If their rate has jumped, it is assumed to continue, however new it is.
+    /// The topics that flood a volume. They are projected at their current rate if that has jumped, and all other
+    /// topics at their *lasting* rate, which is that of most of the last day.
     pub(super) floods: BTreeSet<String>,
     /// The running brokers that report their volumes. It is empty unless another one than this does.
     pub(super) brokers: Vec<BrokerSpace>,
@@ -243,7 +244,7 @@ impl VolumeLayout {
         }
     }
 
-    /// Gives the producers that a quota holds back their earlier rates.
+    /// Projects the topics that a quota has slowed at their earlier rates, as if the quota were removed.
     pub(crate) fn lift_quota(&mut self) {
         for source in self.sources_mut() {
             if let Some(rate) = source.rate_without_quota() {
@@ -253,7 +254,7 @@ impl VolumeLayout {
         }
     }
 
-    /// Gives the floods their lasting rates if they have ended, or if they pause where they were fastest.
+    /// Projects each flood at its lasting rate from now on, if it has ended or is pausing on its busiest volume.
     pub(crate) fn end_paused_floods(&mut self) {
         for topic in self.floods.clone() {
             let continues = self.volumes.iter().any(|volume| volume.is_flooded_by(&topic));
@@ -287,7 +288,7 @@ impl VolumeLayout {
         (0..self.volumes.len()).map(|volume| whole(self.peak_of(&usage, volume))).collect()
     }
 
-    /// Returns where each volume is heading.
+    /// Predicts for each volume whether its usage stays, levels off, keeps rising or fills it.
     pub(crate) fn headings(&self) -> Vec<Option<Heading>> {
         let mut proved = self.clone();
         for volume in &mut proved.volumes {
@@ -305,7 +306,7 @@ impl VolumeLayout {
         volumes.map(|(volume, samples)| Heading::of(&times, samples, volume.used, volume.capacity)).collect()
     }
 
-    /// Returns the bytes that `volume` gets before the next retention check has freed anything.
+    /// Returns the bytes that the topics write to `volume` before the next retention check has freed anything.
     pub(crate) fn written_until_check(&self, volume: usize) -> u64 {
         let Some(volume) = self.volumes.get(volume) else { return 0 };
         let seconds = volume.first_check();
@@ -375,6 +376,7 @@ impl VolumeLayout {
         best.map(|(_, to)| to)
     }
 
+    /// Returns the highest usage of `volume`. Samples before `settled` count `OVERSHOOT_PERCENT` less.
     fn peak_of(&self, usage: &Usage, volume: usize) -> f64 {
         let samples = usage.volumes.get(volume).map_or_default(Vec::as_slice);
         let (early, late) = samples.split_at(usage.settled.min(samples.len()));
@@ -471,7 +473,7 @@ impl Usage {
 }
 
 impl Projection {
-    /// Works like [`Self::view`] for the lasting rates. The files show those for longer than a leader's answer does.
+    /// Returns how many seconds ahead the history of the large sources allows a forecast at their lasting rates.
     fn lasting_view(&self) -> f64 {
         let major = self.sources.iter().filter(|source| source.bytes() > MINOR_TOPIC * float(self.capacity));
         major.map(|source| source.lasting.horizon(RateReach::Proved)).fold(self.view(), f64::max)
@@ -489,8 +491,8 @@ impl Projection {
         self.sources.iter().filter(is_at_limit).filter_map(|source| source.cause.topic()).collect()
     }
 
-    /// Returns the fastest topic if its size limit holds a flood, so that it keeps only a small part of its time.
-    /// It comes with the seconds that it keeps.
+    /// Returns the fastest topic and the seconds of records that its size limit keeps, if that is only a small part of
+    /// its time limit. Such a topic no longer grows, but is still a flood.
     pub(crate) fn limited_flood(&self) -> Option<(&str, f64)> {
         let topics = self.sources.iter().filter(|source| source.cause.topic().is_some());
         let fastest = topics.max_by(|a, b| a.rate.sustained().total_cmp(&b.rate.sustained()))?;
@@ -517,7 +519,7 @@ impl Projection {
         !self.is_pausing(topic) && rate * float(RESCUE_SECONDS) > grown / ONGOING_DIVISOR
     }
 
-    /// Checks whether it counts on a higher `retention.bytes` for `topic` than `limit`, or on none.
+    /// Checks whether this projection assumes a higher `retention.bytes` for `topic` than `limit`, or none at all.
     pub(crate) fn lacks_size_limit(&self, topic: &str, limit: Option<u64>) -> bool {
         self.sources_of(topic).any(|source| source.limits.bytes.unwrap_or(u64::MAX) > limit.unwrap_or(u64::MAX))
     }

@@ -38,7 +38,7 @@ pub(crate) enum UsageCause {
     StaleFiles,
     /// Deleted files that the broker has not closed.
     HeldFiles,
-    /// Everything else outside of the partition dirs. It has a size, and the next two have its growth.
+    /// Everything else outside of the partition dirs. It has only a size: `File` and `Unexplained` have its growth.
     OtherFiles,
     /// A file or a folder that was seen to grow.
     File(PathBuf),
@@ -109,7 +109,7 @@ pub(crate) struct Pressure {
     pub(crate) excess_limits: Option<u64>,
     /// The bytes that moves and catch-ups are known to write still.
     pub(crate) incoming: u64,
-    /// The topics whose growth a quota or a cleanup has only delayed.
+    /// The topics that a quota has slowed or that a cleanup has shortened. Neither ends their growth.
     pub(crate) restrained: BTreeSet<String>,
     /// The seconds since a topic on it has got a new retention from this host, if that was in the last day.
     pub(crate) limit_age: Option<u64>,
@@ -162,7 +162,7 @@ impl Pressure {
         self.dirs.iter().any(|own_dir| own_dir == dir)
     }
 
-    /// Checks whether a quota or a cleanup has bought the time that `topic` leaves, without ending its growth.
+    /// Checks whether `topic` is among the `restrained` ones.
     pub(crate) fn is_restrained(&self, topic: &str) -> bool {
         self.restrained.contains(topic)
     }
@@ -251,10 +251,11 @@ impl Pressure {
         grown.iter().filter_map(|share| Some(share.cause.topic()?.to_owned())).collect()
     }
 
-    /// Works like [`Self::flood`], but also finds a flood that its size limit hides.
+    /// Works like [`Self::flood`], but also finds a flooding topic that has stopped growing at its size limit.
     pub(crate) fn flooding_topic(&self) -> Option<&str> {
         let growing = self.flood().map(|(topic, _)| topic);
-        // Beside a flood that a limit and a quota hold, any small topic has most of the growth.
+        // Once a retention limit and a quota have stopped a flood, any small topic has most of the growth. So the topic
+        // at its size limit comes first.
         if self.limit_age.is_some() && self.quota_age.is_some() {
             return self.limited_flood().or(growing);
         }
@@ -277,6 +278,7 @@ impl Pressure {
         };
         let older = |share: &Share| share.cause.topic().map_or(0, |_| share.bytes.saturating_sub(share.last_day));
         let produced = |share: &Share| if share.cause == UsageCause::CatchUp { 0 } else { share.until_full };
+        // Two candidates: the topic whose rate has just jumped, and the one that has grown most, the last day included.
         let jumped = self.shares.iter().filter(|share| share.has_jumped).max_by_key(|share| share.until_full);
         let jumped = jumped.filter(|share| self.time_left().is_some() && part(share, produced, 1) > FLOOD_SHARE);
         let grown = self.shares.iter().max_by_key(|share| share.growth()).filter(|share| {
@@ -284,7 +286,7 @@ impl Pressure {
             let expected = if is_new { 0.0 } else { part(share, older, least) + DISPROPORTION };
             share.growth() > least && part(share, Share::growth, 1) > FLOOD_SHARE.max(expected)
         });
-        // While the flood of a nearly full volume pauses, any small topic can take the rest.
+        // On a nearly full volume, prefer the one that has grown: any small topic could fill the little that is left.
         let share = if self.is_nearly_full() { grown.or(jumped) } else { jumped.or(grown) }?;
         match &share.cause {
             UsageCause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),

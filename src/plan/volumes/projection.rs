@@ -23,9 +23,9 @@ const FINE_STEP: f64 = 300.0;
 const NEW_WRITES: f64 = 36.0;
 /// A level is judged over at most this many seconds.
 const MAX_VIEW: f64 = 120.0 * DAY;
-/// A source with less than this share of the writes and of the data does not decide how far that is.
+/// A source with less than this share of the writes and of the data has no effect on the view.
 const MINOR_SHARE: f64 = 0.05;
-/// A jump may be a burst until it has written one part in this many of the volume.
+/// A sudden rise of a rate may be a harmless burst until it has written one part in this many of the volume.
 pub(super) const BURST_DIVISOR: u64 = 100;
 /// A rate has jumped if it is this many times the average of the whole log. Bursty producers stay below that.
 const JUMP_BY_SIZE: f64 = 10.0;
@@ -39,7 +39,7 @@ const FIRST_STEP: f64 = 5.0;
 const SAME_LEVEL: f64 = 0.02;
 /// The view ends where rates that have not held long enough would add this share of the volume.
 const MAX_DOUBT: f64 = 0.05;
-/// At a level, retention deletes all but this share of the writes.
+/// A volume counts as level if its usage rises by at most this share of the writes.
 const MAX_KEPT: f64 = 0.1;
 
 /// The values of `segment.ms` that are suggested, in seconds.
@@ -95,6 +95,7 @@ pub(crate) struct Projection {
     pub(super) used: u64,
     /// The size without the blocks that are reserved for root.
     pub(super) capacity: u64,
+    /// The used bytes that become free by themselves: deleted and temporary files, and preallocated blocks.
     pub(super) returning: u64,
     /// Whether all of its log dirs are cordoned.
     pub(super) is_cordoned: bool,
@@ -116,6 +117,7 @@ pub(crate) struct DelayedDeletion {
 }
 
 impl Projection {
+    /// Builds one source for each topic, kind of replica copy and growing file, and finds those whose rate has jumped.
     pub(crate) fn of(load: &VolumeLoad) -> Self {
         let mut groups: BTreeMap<(&UsageCause, bool), Vec<&ReplicaLoad>> = BTreeMap::new();
         for replica in load.replicas().filter(|replica| !replica.segments.is_empty() || replica.incoming > 0) {
@@ -142,7 +144,7 @@ impl Projection {
         let new_rate = whole(
             sources.iter().map(|source| &source.rate).chain(&unexplained).map(|rate| rate.newer_than(NEW_WRITES)).sum(),
         );
-        // The rest includes the named files, so only one of the two counts.
+        // The unexplained growth includes that of the files that were identified, so only one of the two counts.
         match rest.first().map(|other| Rate::persistent(&other.1)).filter(|rate| rate.bytes_per_s > 2.0 * named) {
             Some(rate) => sources.push(UsageSource::new(UsageCause::Unexplained, rate)),
             None => sources.extend(files),
@@ -163,7 +165,7 @@ impl Projection {
 
     /// Checks whether the rate of `source` has jumped, and is more than a burst.
     fn is_jump(&self, source: &UsageSource) -> bool {
-        // The rate of a leader or under a quota has no history, but the size of the log shows the earlier one.
+        // Compare the rate with the log's average first, because a rate from a leader or under a quota has no history.
         let size = source.bytes().max(float(self.capacity / BURST_DIVISOR));
         if !source.limits.is_compacted && source.rate.usual() * source.age() > JUMP_BY_SIZE * size {
             return true;
@@ -186,7 +188,7 @@ impl Projection {
         let used = self.used.saturating_add(change.startup).saturating_sub(change.records.saturating_add(change.files));
         let mut step = DAY;
         let mut sustained = self.curve(change, RateReach::Sustained);
-        // Near the top, it matters whether the peak before one deletion fits.
+        // If the next day needs over half of the free space, sample finely to catch the peaks between deletions.
         if sustained.need(whole(DAY)) > self.capacity.saturating_sub(used) / 2 {
             (step, sustained) = (FINE_STEP, self.sampled(change, RateReach::Sustained, FINE_STEP));
         }
@@ -194,7 +196,7 @@ impl Projection {
         VolumeForecast::new(used.min(self.capacity), self.capacity, proved, sustained, self.view())
     }
 
-    /// Returns the seconds for which the history of the major sources says anything.
+    /// Returns the view in seconds: the furthest that the history of any major source allows a forecast.
     pub(super) fn view(&self) -> f64 {
         let rates = self.sources.iter().map(|source| source.rate.sustained());
         let least = (rates.clone().sum::<f64>() * MINOR_SHARE).min(rates.fold(0.0, f64::max));
@@ -455,6 +457,7 @@ impl VolumeForecast {
     fn new(used: u64, capacity: u64, proved: Curve, sustained: Curve, view: f64) -> Self {
         let mut known = 0.0_f64;
         let free = float(capacity - used);
+        // End the view where the two curves part, because the outlook would then rest on rates that are too new.
         let agreed = proved.0.iter().zip(&sustained.0).take_while(|(proved, sustained)| {
             known = known.max(proved.growth());
             sustained.growth() <= free.min(known + MAX_DOUBT * float(capacity))

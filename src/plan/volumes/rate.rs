@@ -40,9 +40,9 @@ pub(super) const LOOK_AHEAD: f64 = 20.0;
 const MAX_DAILY_PEAK: f64 = 2.0;
 /// A rate has jumped if it is this many times the usual one.
 const JUMP: f64 = 3.0;
-/// Writes have ended once they were slower for one part in this many of the time that they had lasted.
+/// A rate has ended once the writes have paused for one part in this many of the time that it had lasted.
 const PAUSE_DIVISOR: f64 = 6.0;
-/// That time is at least the first, and at most the second of these numbers of seconds.
+/// The pause that ends a rate is at least `BRIEF_PAUSE` and at most `MIN_PAUSE` seconds long.
 pub(super) const BRIEF_PAUSE: f64 = 5.0;
 pub(super) const MIN_PAUSE: f64 = 30.0;
 /// A producer keeps its backlog for this many seconds, which is the default of `delivery.timeout.ms`.
@@ -89,7 +89,7 @@ impl Trace {
         Self::new(sizes.iter().rev().map(point))
     }
 
-    /// Adds up traces over the last `span` seconds.
+    /// Adds up traces over the last `span` seconds. In `bends`, the field `bytes` holds a change of the rate.
     pub(super) fn sum(traces: &[Self], span: f64) -> Self {
         let mut bends = vec![TracePoint { age: span, bytes: 0.0 }];
         for trace in traces {
@@ -232,7 +232,8 @@ impl Trace {
         best.1
     }
 
-    /// Checks whether the `recent` rate is outside of the ups and downs of the day before it, back to `end` at most.
+    /// Checks whether the `recent` period has a rate of its own: one above or below all slices of the day before it.
+    /// That day reaches back to the age `end` at most.
     fn differs(&self, recent: Range<f64>, end: f64) -> bool {
         // The change itself is somewhere between two points, so the interval before `recent` has some of both rates.
         let next = self.0.get(self.0.partition_point(|point| point.age <= recent.end)).map(|point| point.age);
@@ -273,6 +274,7 @@ pub(crate) fn float(number: u64) -> f64 {
     number as f64
 }
 
+/// Rounds to the nearest integer. A negative number becomes 0.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 pub(crate) fn whole(number: f64) -> u64 {
     number.round() as u64
@@ -327,7 +329,7 @@ pub(super) struct Rate {
 }
 
 impl Rate {
-    /// Finds the rates that still hold. The shorter one has lasted, the sooner a pause ends it.
+    /// Returns the rate of `trace` now, in layers. The shorter a layer has lasted, the shorter the pause that ends it.
     pub(super) fn current(trace: &Trace) -> Self {
         Self::surviving(trace, |length| (length / PAUSE_DIVISOR).clamp(BRIEF_PAUSE, MIN_PAUSE))
     }
@@ -341,6 +343,7 @@ impl Rate {
     /// otherwise capped by the newer rates. `pause_after` returns the seconds of a pause that a rate survives, given
     /// those for which it has lasted.
     fn surviving(trace: &Trace, pause_after: impl Fn(f64) -> f64) -> Self {
+        // Going back in time, `since` is the rate of the next newer period, and `current` the highest that is going on.
         let mut levels = Vec::new();
         let mut current = 0.0_f64;
         let mut since = 0.0_f64;
@@ -372,8 +375,8 @@ impl Rate {
         rate
     }
 
-    /// Returns the rate by which a lasting limit is sized: that of most of the last day, or a far higher one that has
-    /// held for an hour and still does. A burst, an outage and a quota do not change it.
+    /// Returns the long-term rate, from which a permanent retention limit is computed: that of most of the last day, or
+    /// a far higher one that has held for an hour and still does. A burst, an outage and a quota do not change it.
     pub(super) fn lasting(trace: &Trace, current: &Self) -> Self {
         let periods = trace.periods();
         let in_last_day = |ages: &Range<f64>| ages.end.min(DAY) - ages.start.min(DAY);
@@ -429,7 +432,7 @@ impl Rate {
         rate
     }
 
-    /// Returns a rate that something other than its history proves for a day.
+    /// Returns a rate that is given and not measured, such as a quota's. It counts for the next day.
     pub(super) fn known(bytes_per_s: f64) -> Self {
         let mut rate = Self::default();
         rate.add(RateLayer { bytes_per_s, held: DAY / LOOK_AHEAD, cycle: None });
@@ -443,7 +446,7 @@ impl Rate {
         self
     }
 
-    /// Lets the usual rate count for at least a day, although its history is gone.
+    /// Extends the oldest layer to at least a day ahead, for a topic whose history a cleanup has deleted.
     pub(super) fn prolong(&mut self) {
         if let Some(usual) = self.layers.first_mut().filter(|layer| layer.held >= MIN_SUSTAINED) {
             usual.held = usual.held.max(DAY / LOOK_AHEAD);
@@ -481,7 +484,8 @@ impl Rate {
         self.layers.iter().filter(|layer| layer.held < seconds).map(|layer| layer.bytes_per_s).sum()
     }
 
-    /// Returns the bytes that it has written since it jumped, beyond its earlier rate and a backlog in its `trace`.
+    /// Returns the extra bytes written since the rate rose to `JUMP` times its earlier value. Returns 0 if it has not,
+    /// or if the rise mostly makes up for a pause in `trace`.
     pub(super) fn bytes_of_jump(&self, trace: &Trace) -> f64 {
         let mut before = self.usual();
         for (at, layer) in self.layers.iter().enumerate().skip(1) {
@@ -532,7 +536,8 @@ fn is_usual_pause(trace: &Trace, ages: &Range<f64>) -> bool {
     ages.start < DAY / LOOK_AHEAD && as_long() >= needed
 }
 
-/// Repeats the day that ended `start` seconds ago, whose `average` rate is given.
+/// Returns the `cycle` of a layer: the day that ended `start` seconds ago, repeated from now on. Here `age` counts
+/// seconds ahead, and `bytes` the writes until then, divided by the `average` rate.
 fn daily_cycle(trace: &Trace, start: f64, average: f64) -> Trace {
     let worth = |time: f64| time - time % DAY - trace.within(start + DAY - time % DAY) / average;
     let hours = (1..=24).map(|hour| f64::from(hour) * HOUR);

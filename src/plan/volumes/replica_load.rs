@@ -26,7 +26,7 @@ const MIN_OUTAGE: f64 = 5.0;
 const CATCH_UP_SPEED: f64 = 4.0;
 /// A copy is dated by about this many of its segments.
 const PROBES: usize = 6;
-/// The search for copies ends after this many replicas in a row without one, or after this many in all.
+/// Dating stops after this many replicas in a row that are no copies, or after `MAX_DATED` in all.
 const MAX_ORIGINALS: usize = 64;
 const MAX_DATED: usize = 2_000;
 /// By default, Kafka indexes a segment once it has this many bytes.
@@ -109,12 +109,12 @@ pub(crate) struct VolumeLoad {
     /// When the process that serves it was started.
     pub(crate) started: Option<Timestamp>,
     pub(crate) quota: Option<Quota>,
-    /// `None` if some cannot be listed. The unread part may be the cause, so none is named.
+    /// The partition dirs on the volume. It is `None` if some cannot be listed, so that no topic is wrongly blamed.
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
     /// The growth outside of Kafka's files.
     pub(crate) others: Vec<(UsageCause, Trace)>,
     pub(crate) held: Option<HeldFiles>,
-    /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
+    /// The topics whose oldest segments a cleanup has deleted. Their rates count for a day despite the short history.
     pub(crate) cleaned_up: BTreeSet<String>,
     /// The topics that have got a new retention from this host in the last day, each with the times.
     pub(crate) limited: BTreeMap<String, BTreeSet<Timestamp>>,
@@ -260,7 +260,7 @@ pub(crate) struct ReplicaLoad {
     pub(crate) new_limits: Option<SizeLimits>,
     /// Whether retention is known not to delete its oldest segment when that is due.
     pub(crate) is_blocked: bool,
-    /// `None` unless it is compacted, and the cleaner has finished a segment or its keys are known to repeat.
+    /// How far the cleaner has got, and what it keeps. It is `None` unless a run or a sample of the keys shows that.
     pub(crate) cleaned: Option<CleanerProgress>,
 }
 
@@ -407,15 +407,16 @@ impl ReplicaLoad {
         trace.rate(0.0..seen) > whole / 2.0
     }
 
-    /// Finds when its first segment began, and gives copied segments the times of their records. Returns whether it
-    /// has such segments.
+    /// Finds when its first segment began. If the records are much older than their files, the replica is a copy, and
+    /// its segments get the times of their records. Returns whether it is one, or `None` if the times cannot be read.
     fn date_by_records(
         &mut self,
         read: &impl Fn(&Self, i64) -> Option<RecordTimes>,
         has_filled_up: bool,
     ) -> Option<bool> {
         self.is_dated = true;
-        // A producer can write old records too, as a mirror does. Only a replica that is in sync can show that.
+        // A mirror produces old records too. Take them for produced if the replica is in sync, and has kept its rate or
+        // has filled the volume.
         let is_produced = self.replication == ReplicationState::InSync && (has_filled_up || self.keeps_its_rate());
         let first = *self.segments.first()?;
         let closed = self.segments.len() - 1;

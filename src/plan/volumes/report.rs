@@ -328,6 +328,7 @@ fn add_volume_figures(rows: &mut [VolumeRow], samples: &[UsedSample], now: Times
     }
 }
 
+/// Sets each row's `imbalance`.
 fn balance(rows: &mut [VolumeRow]) {
     let sizes: Vec<u64> = rows.iter().filter(|row| row.facts.volume.is_some()).map(VolumeRow::kafka).collect();
     let count = sizes.len() as u64;
@@ -341,8 +342,8 @@ fn balance(rows: &mut [VolumeRow]) {
     }
 }
 
-/// Kafka places a new replica on the dir with the fewest logs, current and future ones; where all are cordoned, on the
-/// first.
+/// Sets `takes_next`. Kafka places a new replica on the dir with the fewest logs, current and future ones. If all are
+/// cordoned, it takes the first.
 fn place(rows: &mut [VolumeRow]) {
     if rows.len() < 2 {
         return;

@@ -1,5 +1,7 @@
 //! Projects one *source* of a volume's usage (a topic, a replica copy or other files): what it writes, and which whole
-//! segments retention deletes. A *trace* is its past growth, and a *moment* is one future time of the volume's curve.
+//! segments retention deletes. A *trace* is its past growth, and a *moment* is one future time of the volume's curve. A
+//! *copy* is a follower's catch-up or a move between log dirs. `limits` are always a topic's retention and segment
+//! settings, and `reach` says whether a rate goes on forever or only as long as its history supports.
 
 use std::path::Path;
 
@@ -27,11 +29,11 @@ const SMALL_KEY_SET: f64 = 0.1;
 pub(super) struct UsageSource {
     pub(super) cause: UsageCause,
     pub(super) rate: Rate,
-    /// The rate of the coming days, unless the source floods its volume.
+    /// The long-term rate, without bursts. `rate` is the current one.
     pub(super) lasting: Rate,
     /// The rate just before the quota that holds it back now.
     pub(super) before_quota: Option<f64>,
-    /// The lasting rate if a pause of its writes is their end. It is `None` while they do not pause.
+    /// While its writes pause, this is the long-term rate in case they do not resume. Otherwise it is `None`.
     pub(super) if_ended: Option<Rate>,
     /// The bytes that it has written above its usual rate, since that jumped.
     pub(super) jump_bytes: f64,
@@ -62,7 +64,7 @@ impl UsageSource {
         }
     }
 
-    /// Returns the copy of `replicas`. One that has no rate yet is taken to need an hour.
+    /// Returns the source for the bytes that `replicas` have yet to copy. Without a rate, they get an hour for that.
     pub(super) fn of_copy(cause: UsageCause, replicas: &[&ReplicaLoad], until: Timestamp) -> Self {
         let end = float(replicas.iter().map(|replica| replica.incoming).sum());
         let traces = replicas.iter().map(|replica| replica.trace(until));
@@ -98,6 +100,7 @@ impl UsageSource {
         let is_current = load.is_served || replicas.iter().all(|replica| replica.leader.is_some());
         // A burst before a stop, such as the fetches of a startup that failed, does not go on after the next start.
         let rate = if is_current { Rate::current(&sum) } else { Rate::of(&sum, OUTAGE_PAUSE).without_bursts() };
+        // Split the topic's writes among its replicas by their bytes in the period that the rate was measured in.
         let basis = sum.idle() + rate.basis().max(MIN_PAUSE);
         let all = traces.iter().map(|trace| trace.within(basis)).sum::<f64>().max(1.0);
         let log = |(replica, trace): (&&ReplicaLoad, &Trace)| {
@@ -144,7 +147,7 @@ impl UsageSource {
         }
     }
 
-    /// Returns its rate before the quota, if that holds it back and it is a flood or was clearly faster.
+    /// Returns its rate before a quota slowed it, if that rate had jumped or was more than twice the present one.
     pub(super) fn rate_without_quota(&self) -> Option<f64> {
         self.before_quota.filter(|before| self.has_jumped || *before > 2.0 * self.rate.sustained())
     }
@@ -260,7 +263,7 @@ impl UsageSource {
             // The peaks of all logs add up to the highest one.
             let earlier_peaks = effects.peaks.clone();
             effects.deleted.fill(0.0);
-            // No record is given up for growth that the cleaner's history does not show.
+            // Expect the cleaner to keep only what it has kept so far, so that no limit is lowered on a mere guess.
             self.delete_from(log, rate, limits, log.cleaning(RateReach::Proved), &moments, &mut effects);
             let peaks = effects.peaks.iter().zip(earlier_peaks).map(|(peak, earlier)| peak - earlier);
             let mut bytes = Vec::with_capacity(times.len());
@@ -371,7 +374,7 @@ fn sum_of(traces: &mut [Trace], replicas: &[&ReplicaLoad]) -> Trace {
     Trace::sum(traces, span)
 }
 
-/// The limits of one log. Its methods add to each of the `steps` what is deleted since the moment before.
+/// Simulates retention for one log. `steps` has one entry for each moment: the bytes deleted since the one before.
 struct Retention<'a> {
     log: &'a Log,
     limits: SizeLimits,
@@ -395,6 +398,7 @@ impl Retention<'_> {
         segment.age + moment.time >= self.kept || segment.end <= self.excess(moment)
     }
 
+    /// Adds each segment that is on disk now to the step of the first moment at which a limit deletes it.
     fn delete_existing(&self, moments: &[Moment], steps: &mut [f64]) {
         // The active segment expires only if it is no longer written.
         let count = self.log.segments.len().saturating_sub(usize::from(self.rate > 0.0));
@@ -438,7 +442,7 @@ impl Retention<'_> {
     }
 }
 
-/// Returns the recent rate of writes that have fallen far below `rate`, which counts on their return.
+/// Returns the recent rate if the writes have fallen far below `rate`, which assumes that they will resume.
 fn rate_in_pause(trace: &Trace, rate: &Rate) -> Option<f64> {
     // The average of a minute is also far below a flood that has just begun.
     let last_minute = trace.rate(0.0..COPY_WINDOW).max(trace.rate(0.0..BRIEF_PAUSE));
@@ -474,7 +478,8 @@ fn held_back(trace: &Trace, rate: &Rate, quota: Quota, now: Timestamp) -> Option
     Some(Rate::known(measured.max(wanted.min(allowed))))
 }
 
-/// Without its settings, a topic that is being written and has lost its first segments is taken to be at its time limit.
+/// Returns the topic's settings. If they are unknown, an active topic that has lost its first segments is taken to have
+/// the age of its oldest segment as its time limit.
 pub(super) fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
     replicas.iter().find_map(|replica| replica.limits).unwrap_or_else(|| {
         let kept = |replica: &&ReplicaLoad| {

@@ -50,6 +50,7 @@ pub(super) struct Log {
     pub(super) age: f64,
     /// Its part of the topic's writes.
     pub(super) share: f64,
+    /// Whether retention fails to delete its oldest segment although that is due.
     pub(super) is_blocked: bool,
     /// `None` if nothing shows what the cleaner keeps of it.
     pub(super) compaction: Option<CompactionSoFar>,
@@ -115,6 +116,7 @@ impl Log {
         let cleaned_bytes = cleaned_bytes.min(self.bytes());
         let copied = float(replica.returning);
         let compaction = CompactionSoFar { kept: progress.kept, cleaned_bytes, copied, is_overdue: false };
+        // The cleaner is overdue if the segments that it has long had time for would alone make the log due.
         let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
         let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
         let waited =
@@ -136,6 +138,7 @@ impl Log {
         Cleaning { kept, on_schedule }
     }
 
+    /// Sets up the simulation of the cleaner's future runs, each of which keeps the share `kept` of the dirty bytes.
     pub(super) fn cleaner_runs(
         &self,
         compaction: CompactionSoFar,
@@ -212,7 +215,8 @@ pub(super) struct CompactionSoFar {
     pub(super) is_overdue: bool,
 }
 
-/// What a topic has written until one time of a curve, as far as each limit can have acted on it by then.
+/// The bytes that a topic writes from now until `time`, as far as each limit can have acted on them by then. The size
+/// limit has seen `checked` of them, and the time limit has deleted `expired`. `f64::MIN` stands for none.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Moment {
     pub(super) time: f64,
@@ -384,8 +388,8 @@ impl CleanerRuns {
         self.bytes_per_s * float(ms) / 1000.0
     }
 
-    /// Moves on to the time at which the log ends at `end`. The runs that began before it ended at `settled` are over,
-    /// and their old files are gone.
+    /// Simulates the runs until the log has grown to the position `end`. A run that began before the log reached
+    /// `settled` is over, and its old files are gone. A later one only takes space for its copy.
     fn advance(&mut self, settled: f64, end: f64) -> Cleaned {
         let protected = self.protected();
         let mut cleaned = Cleaned::default();

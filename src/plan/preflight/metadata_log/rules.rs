@@ -235,7 +235,7 @@ pub(super) fn predict_damage<'a>(
         }
     }
     predictions.extend(too_high);
-    // A damaged tail may or may not have held committed records. These checks can tell.
+    // Unless damage already explains lost records, look in other files for signs that the log once was longer.
     let is_settled = |prediction: &Prediction<'_>| {
         prediction.breaks_replay() && prediction.outcome != PredictedStartup::MayLoseMetadata
     };
@@ -245,6 +245,7 @@ pub(super) fn predict_damage<'a>(
     predictions
 }
 
+/// A metadata log whose contents were read. Each method predicts the startup for one kind of damage.
 struct InspectedLog<'a, 'n> {
     node: &'n MetadataNode<'a>,
     inspection: &'a LogInspection,
@@ -288,6 +289,8 @@ impl<'a> InspectedLog<'a, '_> {
         }
     }
 
+    /// Predicts the effect of one damaged range. `truncation` is set if Kafka truncates the log there. A range is
+    /// *covered* if the newest snapshot holds its records.
     fn damage(&self, damage: &'a MetadataLogDamage, truncation: Option<&'a MetadataTruncation>) -> Prediction<'a> {
         let is_covered = self.inspection.is_covered(damage);
         let outcome = match (damage.kind, truncation) {
