@@ -102,3 +102,15 @@ fn a_recovery_is_linear_whatever_the_damage() {
 fn cleanup_and_mirror_lag_are_linear_in_thousands_of_topics() {
     Sizes::new("topics", 200).assert_linear(&["cleanup --past-retention --quarantine none", "mirror flows"]);
 }
+
+#[test]
+fn the_dump_of_an_index_is_linear_in_its_zeroed_entries() {
+    let sizes = Sizes([200, 2000].map(|zeroed: usize| {
+        let folder = fast_tempdir();
+        let mut index = vec![0; zeroed * 8];
+        index.extend([0, 0, 0, 1, 0, 0, 0, 100]);
+        fs::write(folder.path().join("00000000000000000000.index"), index).unwrap();
+        folder
+    }));
+    sizes.assert_linear(&["dump 00000000000000000000.index"]);
+}

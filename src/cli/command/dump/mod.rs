@@ -333,6 +333,8 @@ fn each_entry(
     let whole = source.len - source.len % step;
     let mut entries = 0_u64;
     let mut at = 0_u64;
+    // The end of the last run of zeros, so that each run is searched once.
+    let mut zeros_end = 0_u64;
     while at < whole {
         let bytes = source.read(at, ENTRIES_AT_ONCE * entry_len)?;
         if bytes.len() < entry_len {
@@ -340,11 +342,11 @@ fn each_entry(
         }
         for entry in bytes.chunks_exact(entry_len) {
             // An entry of zeros ends the index only if nothing but zeros follows: timestamp 0 is a valid first entry.
-            if entry.iter().all(|byte| *byte == 0) {
-                let end = source.first_non_zero(at)?;
-                if end == source.len {
+            if at >= zeros_end && entry.iter().all(|byte| *byte == 0) {
+                zeros_end = source.first_non_zero(at)?;
+                if zeros_end == source.len {
                     let row = DumpRow::new("zeros").with("position", at);
-                    report.row(&row.with("bytes", end - at))?;
+                    report.row(&row.with("bytes", zeros_end - at))?;
                     return Ok(summary(entries));
                 }
             }
