@@ -62,13 +62,13 @@ impl MirrorState {
     /// Computes everything that the pane shows from `facts`. `given` is the version that the user named.
     pub fn new(facts: &MirrorFacts, flows: &[Flow], given: Option<KafkaVersion>) -> Self {
         let found = lint_with_version(facts, flows, given.is_some());
+        let labelled = |alias: &str, text: &str| format!("{alias}: {text}");
         let sources = facts.clusters.iter().flat_map(|(alias, cluster)| {
-            cluster
-                .sources
-                .iter()
-                .map(move |source| format!("{alias}: {} on {}", source.places.join(", "), source.host))
+            let places =
+                cluster.sources.iter().map(|source| format!("{} on {}", source.places.join(", "), source.host));
+            places.map(move |place| labelled(alias, &place))
         });
-        let unreached: Vec<_> = facts.unreached.keys().map(|alias| format!("{alias}: no broker answers")).collect();
+        let unreached: Vec<_> = facts.unreached.keys().map(|alias| labelled(alias, "no broker answers")).collect();
         let read = facts.clusters.values().flat_map(|cluster| &cluster.sources);
         let flows = flows.iter().map(|flow| MirrorFlow {
             name: flow.name.clone(),
