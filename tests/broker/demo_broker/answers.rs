@@ -118,7 +118,7 @@ impl Recorder {
     }
 
     fn version<A: Api>(&self) -> i16 {
-        self.max_versions[&A::KEY].min(A::VERSIONS.max).min(A::MOST)
+        self.max_versions[&A::KEY].min(A::VERSIONS.max).min(A::MAX)
     }
 
     fn metadata(&mut self) -> MetadataResponse {
