@@ -265,7 +265,7 @@ fn cluster() -> ClusterFacts {
         is_partial: false,
         node_id: Some(3),
         brokers: vec![(1, None), (2, None)],
-        rows: ReplicaMeter::new().take(&sample),
+        rows: ReplicaMeter::default().take(&sample),
         forecasts: BTreeMap::new(),
         quorum: None,
         features: BTreeMap::new(),

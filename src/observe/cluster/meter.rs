@@ -46,10 +46,6 @@ struct Track {
 }
 
 impl ReplicaMeter {
-    pub fn new() -> Self {
-        Self::default()
-    }
-
     /// Creates a meter whose samples always have the partitions that concern `broker`, and at times the others.
     pub(crate) fn of_broker(broker: Option<i32>) -> Self {
         let mut meter = Self::default();
@@ -501,7 +497,7 @@ mod tests {
 
     #[test]
     fn a_follower_that_catches_up_has_an_estimate() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         let first = follower(&mut meter, &sample_at(0, 1000, 100, &[1]));
         assert_eq!((first.lag_records, first.lag_bytes), (Some(900), Some(90_000)));
         assert!(first.lag_bytes_exact && first.catches_up());
@@ -516,7 +512,7 @@ mod tests {
 
     #[test]
     fn a_follower_slower_than_its_leader_never_catches_up() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         meter.take(&sample_at(0, 1000, 100, &[1]));
         let row = follower(&mut meter, &sample_at(10, 2000, 200, &[1]));
         assert_eq!(row.in_sync_in, InSyncIn::Never);
@@ -536,7 +532,7 @@ mod tests {
 
     /// Returns the estimates after ten seconds in which two followers got from offset 100 to `ends`.
     fn estimates_of_two(ends: [i64; 2]) -> Vec<(InSyncIn, usize)> {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         two_followers(&mut meter, 0, [100, 100]);
         two_followers(&mut meter, 10, ends).iter().map(|row| (row.in_sync_in, row.causes.len())).collect()
     }
@@ -554,7 +550,7 @@ mod tests {
 
     #[test]
     fn a_stalled_follower_does_not_end_with_the_backlog() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         two_followers(&mut meter, 0, [100, 100]);
         let rows = two_followers(&mut meter, 20, [1000, 100]);
         assert_eq!(InSyncIn::of_all(&rows), InSyncIn::Never);
@@ -563,7 +559,7 @@ mod tests {
 
     #[test]
     fn a_stalled_follower_is_reported_after_a_delay() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         meter.take(&sample_at(0, 1000, 100, &[1]));
         let row = follower(&mut meter, &sample_at(10, 1000, 100, &[1]));
         assert_eq!((row.in_sync_in, row.causes), (InSyncIn::Never, vec![]));
@@ -573,7 +569,7 @@ mod tests {
 
     #[test]
     fn the_time_that_a_broker_was_down_is_no_stall() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         let mut down = sample_at(10, 500, 100, &[1]);
         down.replicas.retain(|(_, broker), _| *broker == 1);
         meter.take(&sample_at(0, 100, 100, &[1, 2]));
@@ -583,7 +579,7 @@ mod tests {
 
     #[test]
     fn a_follower_without_lag_outside_the_isr_is_reported() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         let row = follower(&mut meter, &sample_at(0, 100, 100, &[1]));
         assert_eq!(row.in_sync_in, InSyncIn::Unknown);
         let row = follower(&mut meter, &sample_at(10, 100, 100, &[1]));
@@ -595,7 +591,7 @@ mod tests {
 
     #[test]
     fn a_truncation_resets_the_rates() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         meter.take(&sample_at(0, 1000, 900, &[1]));
         let row = follower(&mut meter, &sample_at(5, 800, 900, &[1]));
         assert_eq!(row.causes, [LagCause::AheadOfLeader { records: 100 }]);
@@ -606,7 +602,7 @@ mod tests {
 
     #[test]
     fn only_a_follower_outside_the_isr_whose_lag_is_known_catches_up() {
-        let catches_up = |sample: &_| follower(&mut ReplicaMeter::new(), sample).catches_up();
+        let catches_up = |sample: &_| follower(&mut ReplicaMeter::default(), sample).catches_up();
         assert!(!catches_up(&sample_at(0, 1000, 900, &[1, 2])));
         let mut sample = sample_at(0, 1000, 900, &[1]);
         assert!(catches_up(&sample));
@@ -620,11 +616,11 @@ mod tests {
         sample.replicas.retain(|(_, broker), _| *broker == 1);
         let failure = "it did not answer".to_owned();
         sample.brokers.get_mut(&2).unwrap().failure = Some(failure.clone());
-        let row = follower(&mut ReplicaMeter::new(), &sample);
+        let row = follower(&mut ReplicaMeter::default(), &sample);
         assert_eq!((row.log_end, row.lag_records, row.lag_bytes), (None, None, None));
         assert_eq!(row.causes, [LagCause::NoAnswer { failure }]);
         sample.replicas.clear();
-        let rows = ReplicaMeter::new().take(&sample);
+        let rows = ReplicaMeter::default().take(&sample);
         assert!(rows.iter().all(|row| row.lag_records.is_none()));
     }
 
@@ -636,7 +632,7 @@ mod tests {
         sample.configs.throttles.insert(2, throttle);
         for (list, expected) in [("7:2", true), ("0:2,7:2", true), ("*", true), ("7:1", false), ("17:2", false)] {
             sample.configs.throttled.insert("orders".to_owned(), lists(list));
-            let row = follower(&mut ReplicaMeter::new(), &sample);
+            let row = follower(&mut ReplicaMeter::default(), &sample);
             let causes = if expected { vec![LagCause::Throttled { rate: 1000 }] } else { vec![] };
             assert_eq!(row.causes, causes, "{list}");
         }
@@ -650,7 +646,7 @@ mod tests {
                 replica.log_start = Some(Offset(500));
             }
         }
-        let row = follower(&mut ReplicaMeter::new(), &sample);
+        let row = follower(&mut ReplicaMeter::default(), &sample);
         assert_eq!((row.lag_bytes, row.lag_bytes_exact), (Some(10_000), false));
     }
 
@@ -658,7 +654,7 @@ mod tests {
     fn causes_after(change: impl FnOnce(&mut ClusterSample)) -> Vec<LagCause> {
         let mut sample = sample_at(0, 1000, 900, &[1]);
         change(&mut sample);
-        follower(&mut ReplicaMeter::new(), &sample).causes
+        follower(&mut ReplicaMeter::default(), &sample).causes
     }
 
     fn partition(sample: &mut ClusterSample) -> &mut PartitionMetadata {
@@ -704,7 +700,7 @@ mod tests {
 
     #[test]
     fn each_move_has_its_own_estimate_from_the_second_sample() {
-        let mut meter = ReplicaMeter::new();
+        let mut meter = ReplicaMeter::default();
         let samples = [(0, Some(900)), (2, Some(700)), (4, None), (6, Some(100))];
         let expected = samples.map(|(second, left)| {
             let mut sample = sample_at(second, 1000, 1000, &[1, 2]);

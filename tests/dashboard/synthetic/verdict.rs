@@ -100,7 +100,7 @@ fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_is
         is_partial: false,
         node_id: Some(3),
         brokers: alive.iter().map(|id| (*id, None)).collect(),
-        rows: ReplicaMeter::new().take(&sample),
+        rows: ReplicaMeter::default().take(&sample),
         forecasts: BTreeMap::new(),
         quorum: None,
         features: BTreeMap::new(),
