@@ -69,7 +69,7 @@ impl HostBrokerState {
     /// Returns how the engine may read. Unless the broker is known to be stopped, reads are rate-limited.
     pub(crate) fn beside(&self, context: &Context) -> LogDirUse {
         match self {
-            Self::Down => LogDirUse::Nobody,
+            Self::Down => LogDirUse::NoBroker,
             Self::Running { .. } | Self::Unknown { .. } => {
                 LogDirUse::LiveBroker { bytes_per_second: Some(context.settings.live_read_rate.value) }
             }

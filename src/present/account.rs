@@ -335,8 +335,8 @@ fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
     entries.filter(|entry| entry.state != RecordState::Expired && entry.cause != LossCause::OtherBrokers)
 }
 
-/// Says whether other replicas keep the lost records: one line for real losses, and one for what Kafka refetches. The
-/// entries are sorted into cases with a sentence each. `spread` has those that other replicas will delete too.
+/// Describes whether other replicas keep the lost records: one line for real losses, and one for what Kafka refetches.
+/// The entries are sorted into cases with a sentence each. `spread` has those that other replicas will delete too.
 fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let spread: Vec<_> = account.of_cause(LossCause::OtherBrokers).collect();
     let spreading: BTreeSet<&str> = spread.iter().map(|entry| entry.partition.as_str()).collect();

@@ -178,8 +178,8 @@ impl Invocation {
     pub(in crate::cli) fn heartbeat(&self) -> Option<HeartbeatMode> {
         match &self.command {
             _ if self.console() == Console::Dashboard => None,
-            // These commands show no heartbeat, because they wait for input or for time to pass, or nobody reads their
-            // output.
+            // These commands show no heartbeat, because they wait for input or for time to pass, or their output is not
+            // read by a person.
             Some(
                 Command::Demo(_) | Command::Job(_) | Command::Prescan(_) | Command::Replay(_) | Command::RescuePod(_),
             ) => None,

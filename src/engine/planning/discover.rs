@@ -136,7 +136,7 @@ fn settle(
     };
     // While a running broker finishes a move between log dirs, the partition can appear in both. So duplicates are
     // reported here only if the broker is stopped.
-    if spec.beside == LogDirUse::Nobody
+    if spec.beside == LogDirUse::NoBroker
         && let Some(others) = places.get(&(target.dir_index, target.dir_name.clone()))
     {
         let next = "Compare both copies. After a log dir failure, move away the newer, empty one.";

@@ -410,7 +410,7 @@ impl ScanJob<'_> {
         reusable: &Reusable<'_>,
     ) -> Result<Vec<Vec<PartitionPlan>>, EngineError> {
         let rate_limit = match self.spec.beside {
-            LogDirUse::Nobody => ReadRateLimiter::limited(self.sources.bytes_per_second),
+            LogDirUse::NoBroker => ReadRateLimiter::limited(self.sources.bytes_per_second),
             LogDirUse::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
         };
         let reader = SegmentReader {

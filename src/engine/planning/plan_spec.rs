@@ -33,7 +33,7 @@ pub enum Reading {
 pub enum LogDirUse {
     /// No broker is running, so reads run at full speed.
     #[default]
-    Nobody,
+    NoBroker,
     /// A broker is running. Files are read only up to their size at open, and an incomplete last batch is not a
     /// finding. Reads use the idle I/O class, leave the page cache as it is, and are rate-limited.
     LiveBroker {
@@ -192,7 +192,7 @@ impl PlanSpec {
     }
 
     pub(in crate::engine) fn is_live(&self) -> bool {
-        self.beside != LogDirUse::Nobody
+        self.beside != LogDirUse::NoBroker
     }
 
     /// Returns the plan that consists of `log_dirs`.

@@ -130,9 +130,9 @@ pub(crate) fn read_retention_with_times<'a>(
         let newest = facts.stamps.iter().map(|stamp| stamp.mtime_ns).max();
         reading.newest_write = reading.newest_write.max(newest.map(Timestamp::from_ns));
     }
-    let is_live = spec.beside != LogDirUse::Nobody;
+    let is_live = spec.beside != LogDirUse::NoBroker;
     let pace = match spec.beside {
-        LogDirUse::Nobody => ReadRateLimiter::unlimited(),
+        LogDirUse::NoBroker => ReadRateLimiter::unlimited(),
         LogDirUse::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
     };
     let files = PartitionFiles { storage, pace: &pace, is_live, is_wanted };
@@ -209,7 +209,7 @@ fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition
         recovered_from: (facts.stop == StopState::Unclean).then_some(point),
         is_sole_in_sync: (spec.is_sole_in_sync)(partition),
         is_compacted,
-        finds_new_transactions: spec.selection.is_some() && spec.beside == LogDirUse::Nobody,
+        finds_new_transactions: spec.selection.is_some() && spec.beside == LogDirUse::NoBroker,
         is_selected: spec.selection.is_some(),
         gaps,
     }

@@ -307,7 +307,7 @@ impl<'a> Inspection<'a> {
         Ok(())
     }
 
-    /// Adds a valid batch. If it lies on a bad sector, which was read as zeros, it counts as a corrected range.
+    /// Adds a valid batch. If it is on a bad sector, which was read as zeros, it counts as a corrected range.
     fn on_valid(&mut self, segment: &mut CurrentSegment<'_>, position: u64, header: &BatchHeader) {
         let size = header.size();
         if !segment.file.is_readable(position..position + size) {

@@ -241,7 +241,7 @@ impl<'a> BatchSearch<'a> {
                 next.partition_leader_epoch >= header.partition_leader_epoch
                     && self.is_candidate(source, run.end, next, floor)
             });
-            // The bytes before a run can spell its length by chance, so a longer run that goes on is no value.
+            // The bytes before a run can spell its length by chance, so a run that continues is not a value.
             let continues = !is_first && next.is_some_and(|next| next.base_offset == floor.offset);
             if value_lens.contains(&(run.end - position)) && !continues {
                 return Err(run.end);

@@ -167,7 +167,7 @@ impl SimulatedBroker {
 /// dir of their own, so that they do not appear in the user's history.
 fn recover(cluster: &Cluster, hand_over: HandOver, locks: Vec<LogDirLock>) -> Outcome<StoredPlan> {
     let mut spec = cluster.host.spec(cluster.host.context());
-    (spec.hand_over, spec.beside, spec.damage_state_dir) = (hand_over, LogDirUse::Nobody, None);
+    (spec.hand_over, spec.beside, spec.damage_state_dir) = (hand_over, LogDirUse::NoBroker, None);
     // Kafka does not check its logs when it shuts down.
     spec.decisions.others = if locks.is_empty() { OnLoss::LikeKafka } else { OnLoss::Leave };
     spec.salvage.acknowledged = AcknowledgedCut::default();

@@ -212,7 +212,7 @@ fn read_facts(log_dirs: Vec<PathBuf>) -> Outcome<Vec<LogFacts>> {
     let spec = RetentionSpec {
         log_dirs,
         selection: None,
-        beside: LogDirUse::Nobody,
+        beside: LogDirUse::NoBroker,
         is_sole_in_sync: Arc::new(|_| true),
         is_compacted: Arc::new(|_| false),
         threads: None,

@@ -1,7 +1,7 @@
 //! Projects one *source* of a volume's usage (a topic, a replica copy or other files): what it writes, and which whole
 //! segments retention deletes. A *trace* is its past growth, and a *moment* is one future time of the volume's curve. A
 //! *copy* is a follower's catch-up or a move between log dirs. `limits` are always a topic's retention and segment
-//! settings, and `reach` says whether a rate goes on forever or only as long as its history supports.
+//! settings, and `reach` decides whether a rate continues forever or only as long as its history supports.
 
 use std::path::Path;
 

@@ -180,7 +180,7 @@ pub(crate) enum OutcomeKind {
     Done,
     /// The freed space, or the time until it is freed.
     Freed,
-    /// Why segments remain.
+    /// The line explains why segments remain.
     Stays,
     Next,
 }

@@ -227,7 +227,7 @@ fn title(plan: &AdminChange) -> String {
     }
 }
 
-/// Says whether and how a change can be undone. `U` is the dashboard's undo key.
+/// Describes whether and how a change can be undone. `U` is the dashboard's undo key.
 fn undo(plan: &AdminChange, loss: &LossAccount) -> PlanLine {
     let (tone, text) = match &plan.act {
         AdminAction::DeleteRecords { .. } | AdminAction::AbortTransaction(_) => {

@@ -215,7 +215,7 @@ fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
     worst.map_or(good("Only checkpoints change."), |(_, risk)| risk)
 }
 
-/// Says whether the plan can be undone. `room` compares the backup's size with each limit on the space for it.
+/// Describes whether the plan can be undone. `room` compares the backup's size with each limit on the space for it.
 fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
     if !has_work(plan) {
         return None;

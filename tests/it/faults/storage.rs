@@ -311,7 +311,7 @@ fn an_io_error_in_retention_is_a_finding_and_no_verdict_is_guessed() {
     let spec = krescue::testing::engine::RetentionSpec {
         log_dirs: vec![tree.path("d1")],
         selection: None,
-        beside: krescue::testing::engine::LogDirUse::Nobody,
+        beside: krescue::testing::engine::LogDirUse::NoBroker,
         is_sole_in_sync: Arc::new(|_| true),
         is_compacted: Arc::new(|_| false),
         threads: None,
@@ -372,5 +372,5 @@ fn files_that_a_running_broker_deletes_during_listing_are_not_findings() {
         all.any(|of| of.code == krescue::log::FindingCode::Unreadable)
     };
     assert!(!unreadable(krescue::testing::engine::LogDirUse::LiveBroker { bytes_per_second: None }));
-    assert!(unreadable(krescue::testing::engine::LogDirUse::Nobody));
+    assert!(unreadable(krescue::testing::engine::LogDirUse::NoBroker));
 }

@@ -56,7 +56,7 @@ pub(super) fn read_alone(dir: &Path) -> Vec<LogFacts> {
     let spec = RetentionSpec {
         log_dirs: vec![dir.to_owned()],
         selection: None,
-        beside: LogDirUse::Nobody,
+        beside: LogDirUse::NoBroker,
         is_sole_in_sync: Arc::new(|_| true),
         is_compacted: Arc::new(|_| true),
         threads: None,
