@@ -6,7 +6,7 @@ pub(crate) mod error;
 use std::path::{Path, PathBuf};
 
 use crate::engine::{AdminStore, Who};
-use crate::settings::{Settings, SettingsError, Sourced};
+use crate::settings::{QuarantineSetting, Settings, SettingsError, Sourced, check_state_dir};
 use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, Timestamp, shell};
 
 pub(crate) use self::error::OpError;
@@ -72,6 +72,25 @@ impl Context {
     /// Returns the reason why this session is read-only, if it is.
     pub(crate) fn forbidden(&self) -> Option<String> {
         self.settings.policy.forbids_changes()
+    }
+
+    /// Returns the absolute path of the quarantine, in which plans back up what they remove: the configured one, or
+    /// else `quarantine` in the state dir. Returns `None` if no backup is kept. It must not be inside one of
+    /// `log_dirs`, where it would keep Kafka from starting.
+    pub(crate) fn quarantine(&self, log_dirs: &[PathBuf]) -> Result<Option<PathBuf>, OpError> {
+        let in_state_dir = || {
+            let state_dir = self.settings.state_dir.clone()?;
+            Some(state_dir.map(|dir| QuarantineSetting::Dir(dir.join("quarantine"))))
+        };
+        let Some(setting) = self.settings.quarantine.clone().or_else(in_state_dir) else {
+            return Ok(None);
+        };
+        let QuarantineSetting::Dir(dir) = setting.value else {
+            return Ok(None);
+        };
+        let dir = std::path::absolute(&dir).unwrap_or(dir);
+        check_state_dir(&Sourced::new(dir.clone(), setting.source), log_dirs)?;
+        Ok(Some(dir))
     }
 }
 

@@ -120,6 +120,6 @@ pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub use undo::plan_undo;
 
 /// Locks `mutex`, even if a thread has panicked while holding it.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -3,12 +3,18 @@
 //! It is a *candidate* because the search may find several. A command picks one and opens it as a `Host`.
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::launch::Launches;
 use super::ports::is_dedicated_controller;
 use crate::context::dir_list;
+use crate::disk::{is_answering_dir, unless_hung};
+use crate::format::file_name::META_PROPERTIES;
 use crate::observe::JarVersion;
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::{BrokerConfig, canonical_path};
 
 /// A broker's configuration and how it was found.
@@ -68,7 +74,7 @@ impl BrokerCandidate {
         }
         let dir = self.broker.metadata_dir()?;
         let is_separate = !self.real_log_dirs().contains(&real_path(dir));
-        (is_separate && crate::disk::is_answering_dir(dir)).then(|| dir.clone())
+        (is_separate && is_answering_dir(dir)).then(|| dir.clone())
     }
 
     /// Returns the name of the node's container, if Docker or Podman runs it.
@@ -98,6 +104,35 @@ impl BrokerCandidate {
     pub(crate) fn was_used(&self) -> bool {
         self.broker.all_dirs().any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
     }
+
+    /// Returns whether krescue runs as the owner of the broker's `meta.properties`. Kafka then meets the same errors.
+    pub(super) fn runs_as_broker_user(&self) -> bool {
+        let user = nix::unistd::geteuid().as_raw();
+        let mut dirs = self.broker.log_dirs.value.iter();
+        dirs.any(|dir| {
+            unless_hung(dir, |dir| fs::metadata(dir.join(META_PROPERTIES)).ok().map(|file| file.uid()))
+                == Some(Some(user))
+        })
+    }
+
+    /// Returns the log dirs that krescue may not list although the broker may be using them.
+    pub(crate) fn denied_log_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.broker.log_dirs.value.iter().filter(|dir| {
+            fs::read_dir(dir).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
+                && !self.runs_as_broker_user()
+        })
+    }
+
+    /// Returns the directory of the node's metadata log, if its disk answers.
+    pub(crate) fn metadata_log(&self) -> Option<PathBuf> {
+        self.metadata_log_among(&self.broker.log_dirs.value)
+    }
+
+    /// Returns the metadata log in the metadata log dir, or else in one of `log_dirs`.
+    pub(super) fn metadata_log_among(&self, log_dirs: &[PathBuf]) -> Option<PathBuf> {
+        let own = if self.has_configured_log_dirs() { self.broker.metadata_dir() } else { None };
+        own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_LOG_DIR)).find(|dir| is_answering_dir(dir))
+    }
 }
 
 pub(crate) fn real_paths(paths: &[PathBuf]) -> BTreeSet<PathBuf> {
@@ -106,6 +141,6 @@ pub(crate) fn real_paths(paths: &[PathBuf]) -> BTreeSet<PathBuf> {
 
 /// Resolves symbolic links. A path that does not exist is returned unchanged.
 pub(crate) fn real_path(path: &Path) -> PathBuf {
-    let real = crate::disk::unless_hung(path, |path| canonical_path(path).ok());
+    let real = unless_hung(path, |path| canonical_path(path).ok());
     real.flatten().unwrap_or_else(|| path.to_owned())
 }

@@ -7,16 +7,14 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use super::Host;
 use super::topics::MetadataDamage;
-use super::{BrokerCandidate, Host};
 use crate::check::facts::Denials;
 use crate::context::DataOrigin;
 use crate::context::error::subfolder_advice;
-use crate::disk::{is_answering_dir, unless_hung};
-use crate::format::file_name::META_PROPERTIES;
+use crate::disk::is_answering_dir;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{LogDirFacts, METADATA_LOG_DIR, Problem, SmallFile, SourceState, StartupFacts};
 use crate::settings::SettingsError;
@@ -131,26 +129,6 @@ impl Host {
                 own.chain(&self.log_dirs).find_map(|dir| listing_denied(&dir.join(METADATA_LOG_DIR)));
         }
         denials
-    }
-}
-
-impl BrokerCandidate {
-    /// Returns whether krescue runs as the owner of the broker's `meta.properties`. Kafka then meets the same errors.
-    fn runs_as_broker_user(&self) -> bool {
-        let user = nix::unistd::geteuid().as_raw();
-        let mut dirs = self.broker.log_dirs.value.iter();
-        dirs.any(|dir| {
-            unless_hung(dir, |dir| fs::metadata(dir.join(META_PROPERTIES)).ok().map(|file| file.uid()))
-                == Some(Some(user))
-        })
-    }
-
-    /// Returns the log dirs that krescue may not list although the broker may be using them.
-    pub(crate) fn denied_log_dirs(&self) -> impl Iterator<Item = &PathBuf> {
-        self.broker.log_dirs.value.iter().filter(|dir| {
-            fs::read_dir(dir).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
-                && !self.runs_as_broker_user()
-        })
     }
 }
 

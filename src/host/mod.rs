@@ -25,7 +25,6 @@ pub(crate) mod pod;
 pub(crate) mod ports;
 pub(crate) mod search;
 pub(crate) mod startup;
-mod stop;
 pub(crate) mod topics;
 pub(crate) mod version;
 pub(crate) mod zookeeper;
@@ -33,7 +32,7 @@ pub(crate) mod zookeeper;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 
 use self::cluster::ClusterEvidence;
 use self::config_edits::ConfigEdits;
@@ -47,6 +46,7 @@ use crate::disk::{CachedStorage, NamedBy};
 use crate::engine::{CommitReach, FactsRequest, GroupsLookup, ScanCache, ScanLedger, ScanStore, read_commits};
 use crate::log::Finding;
 use crate::mirror::{GROUPS_TOPIC, Thinning};
+use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::preflight::{ControllerFacts, PortFacts, StartupFacts, StartupUser};
 use crate::plan::volumes::Pressure;
@@ -301,6 +301,17 @@ impl Host {
         self.answers.pressures.get_or_init(read).clone()
     }
 
+    /// Calls [`ports::reach_voters`] with the voters in this host's metadata log.
+    pub(crate) fn reach_voters(&self) -> Vec<(i32, ControllerFacts)> {
+        ports::reach_voters(&self.candidate.broker, &self.current_topics().voters)
+    }
+
+    /// Checks whether the broker's version is certain enough for `plan`.
+    pub(crate) fn settles_version_of(&self, plan: &RecoveryPlan) -> bool {
+        self.version.version == plan.kafka_version
+            && (!self.version.is_guess() || self.last_release.as_ref().is_some_and(|last| last.is_enough_for(plan)))
+    }
+
     /// Checks whether intact metadata shows no other broker.
     pub(crate) fn is_only_broker(&self) -> bool {
         let topics = self.topics();
@@ -408,8 +419,4 @@ impl HostAnswers {
     fn of_cluster(&self) -> Self {
         Self { cluster: self.cluster.clone(), ..Self::default() }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

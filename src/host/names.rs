@@ -10,9 +10,10 @@ use std::sync::{Mutex, OnceLock};
 
 use super::candidate::real_path;
 use super::log_dirs::check_answering;
-use super::{find_candidates, lock, only_candidate};
+use super::{find_candidates, only_candidate};
 use crate::context::{Context, ErrorCode, OpError};
 use crate::disk::{RealStorage, Storage as _, Volume, files};
+use crate::engine::lock;
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
 use crate::plan::cleanup::RowName;

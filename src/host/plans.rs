@@ -11,15 +11,15 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use super::Host;
 use super::disk_errors::has_disk_errors;
 use super::last_run::{server_logs, stopped_with_disk_error};
-use super::{Host, lock};
 use crate::context::Context;
 use crate::demo::slow_scan;
 use crate::disk::FileVersion;
 use crate::engine::{
     AcknowledgedCut, CrashWitness, EngineError, JobSummary, PlanHandle, PlanSources, PlanSpec, PlanUse, Reading,
-    SavedFolders, ScanLedger, ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
+    SavedFolders, ScanLedger, ScanStore, StoredScan, interrupted_clock, list_jobs, lock, start_plan_from,
 };
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::observe::server_log::logged_truncations;

@@ -9,7 +9,6 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
-use super::Host;
 use super::metadata::address_text;
 use crate::client::{Address, network};
 use crate::format::metadata_record::Voter;
@@ -192,13 +191,6 @@ pub(crate) fn unreachable_own_voter(node: &BrokerConfig) -> Option<(String, Stri
     // Without its id, the address is compared with the listeners.
     let own = reach(node, STATIC_VOTERS, &[(None, address)]).pop()?;
     Some((own.address, own.refused?))
-}
-
-impl Host {
-    /// Calls [`reach_voters`] with the voters in this host's metadata log.
-    pub(crate) fn reach_voters(&self) -> Vec<(i32, ControllerFacts)> {
-        reach_voters(&self.candidate.broker, &self.current_topics().voters)
-    }
 }
 
 /// Returns the id and the address of each voter. The result is empty if the voters are unknown.

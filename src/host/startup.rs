@@ -1,9 +1,9 @@
 //! Collects the inputs of the preflight rules: the configuration, the broker's user, its log dirs, its KRaft metadata
 //! log and the host's limits.
 //!
-//! The preflight rules in `plan::preflight` predict whether Kafka will start. They judge permissions for the user that
-//! the broker runs as, and a repair gives new files to that user. The host's `launch` is how the broker is started, and
-//! its `candidate` has the broker's configuration.
+//! The preflight rules in `plan::preflight` predict whether Kafka will start, and whether it can be stopped safely.
+//! They judge permissions for the user that the broker runs as, and a repair gives new files to that user. The host's
+//! `launch` is how the broker is started, and its `candidate` has the broker's configuration.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -13,27 +13,32 @@ use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
 
 use super::launch::{BrokerService, Launch, Standing};
 use super::ports::{Ports, controllers, has_role, listeners};
-use super::{BrokerCandidate, Host, HostBrokerState, WhileRunning, lock};
+use super::{BrokerCandidate, Host, HostBrokerState, WhileRunning};
 use crate::client::Address;
 use crate::context::DataOrigin;
 use crate::disk::{LogDirListing, Storage as _, is_answering_dir, read_mounts, unless_hung};
 use crate::engine::{
-    Reading, StartupReader, UnallocatedProducerSearch, inspect_metadata_dir, read_bootstrap_file, read_broker_epoch,
+    Reading, StartupReader, UnallocatedProducerSearch, inspect_metadata_dir, lock, read_bootstrap_file,
+    read_broker_epoch,
 };
 use crate::format::file_name::META_PROPERTIES;
 use crate::metadata::release_support::is_newer_than_known;
 use crate::observe::{
-    Heap, NamedMount, heap_of, max_map_count, mount_error, named_mounts, open_files_of, unit_setting,
+    Heap, NamedMount, heap_of, max_map_count, mount_error, named_mounts, open_files_of, seconds_of, unit_setting,
 };
 use crate::plan::preflight::{
-    ConfigFacts, Distribution, ExpectedMount, HostFacts, LockFacts, LogContents, LogDirFacts, METADATA_LOG_DIR,
-    MetadataLogFacts, MetadataStore, PartitionFacts, QuorumConfig, ResourceLimit, StartupFacts, StartupUser, Traces,
+    ConfigFacts, Distribution, ExpectedMount, Grace, HostFacts, LockFacts, LogContents, LogDirFacts, METADATA_LOG_DIR,
+    MetadataLogFacts, MetadataStore, PartitionFacts, QuorumConfig, ResourceLimit, StartupFacts, StartupUser, StopFacts,
+    Traces,
 };
 use crate::settings::{BrokerConfig, SettingSource};
 use crate::terms::KafkaVersion;
 
 /// The default of `log.cleaner.dedupe.buffer.size`.
 const DEDUPE_BUFFER: u64 = 128 << 20;
+
+/// `DefaultTimeoutStopSec=` of systemd, in seconds.
+const SYSTEMD_STOP_S: u64 = 90;
 
 /// Internal settings with which a release accepts feature levels that it does not yet support.
 const UNSTABLE_FEATURE_KEYS: [&str; 2] = ["unstable.feature.versions.enable", "unstable.metadata.versions.enable"];
@@ -104,7 +109,7 @@ impl Host {
             self.launch
                 .container_user()
                 .or_else(|| self.process_user())
-                .or_else(|| self.launch.supervisor_user(&self.candidate))
+                .or_else(|| supervisor_user(&self.launch, &self.candidate))
                 .or_else(|| self.file_owner())
         };
         self.reads.broker_user.get_or_init(find).as_ref()
@@ -153,6 +158,59 @@ impl Host {
         }
         Some(user)
     }
+
+    /// Collects the settings and host state that a shutdown depends on. The *grace* is how long systemd or a
+    /// container's runtime waits for the broker before it sends SIGKILL.
+    pub(crate) fn stop_facts(&self) -> StopFacts {
+        let root = Path::new("/");
+        let unit = self.candidate.unit.as_deref();
+        let pid = self.broker_state.pid().or(self.candidate.pid);
+        let cgroup = pid
+            .and_then(|pid| std::fs::read_to_string(root.join(format!("proc/{pid}/cgroup"))).ok())
+            .unwrap_or_default();
+        let in_container =
+            ["kubepods", "docker", "containerd", "libpod", "crio"].iter().any(|word| cgroup.contains(word));
+        let setting = |key: &str| unit.and_then(|unit| unit_setting(root, unit, key));
+        let timeout = setting("TimeoutStopSec");
+        let kills = setting("SendSIGKILL")
+            .is_none_or(|kills| !["no", "false", "off", "0"].contains(&kills.value.to_ascii_lowercase().as_str()));
+        let grace = match (unit, timeout) {
+            (Some(_), _) if !kills => Grace::Unlimited("the unit sets SendSIGKILL=no".to_owned()),
+            (_, Some(timeout)) => match seconds_of(&timeout.value) {
+                Some(seconds) => Grace::Seconds { seconds, source: timeout.source() },
+                None => Grace::Unlimited(format!("there is no timeout ({})", timeout.source())),
+            },
+            _ if in_container => Grace::Container,
+            (Some(unit), None) => Grace::Seconds {
+                seconds: SYSTEMD_STOP_S,
+                source: format!("systemd's default, as {unit} sets no TimeoutStopSec="),
+            },
+            (None, None) => Grace::Unlimited("no systemd unit is known to stop the broker".to_owned()),
+        };
+        let plain = &self.candidate.broker.properties;
+        StopFacts {
+            grace,
+            signal: setting("KillSignal").map(|signal| (signal.value.clone(), signal.source())),
+            controlled_shutdown: plain
+                .get("controlled.shutdown.enable")
+                .map(|enable| enable.trim().eq_ignore_ascii_case("true")),
+            retry_keys: ["controlled.shutdown.max.retries", "controlled.shutdown.retry.backoff.ms"]
+                .into_iter()
+                .filter(|key| plain.contains_key(*key))
+                .collect(),
+            min_isr: plain.get("min.insync.replicas").and_then(|min| min.trim().parse().ok()),
+            dirty_bytes: dirty_bytes(root),
+            runs: self.broker_state.is_running(),
+        }
+    }
+}
+
+/// Returns the size of the host's unwritten page cache in bytes.
+fn dirty_bytes(root: &Path) -> Option<u64> {
+    let text = std::fs::read_to_string(root.join("proc/meminfo")).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix("Dirty:"))?;
+    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kib * 1024)
 }
 
 /// Builds the startup facts, apart from the checks of ports and controllers.
@@ -289,43 +347,41 @@ fn mounts(root: &Path, launch: &Launch, dirs: &[LogDirFacts]) -> Vec<ExpectedMou
         .collect()
 }
 
-impl Launch {
-    /// Returns the user that the broker's unit or supervisord program names.
-    pub(super) fn supervisor_user(&self, candidate: &BrokerCandidate) -> Option<StartupUser> {
-        // The unit of a container names the user of Docker's client.
-        if self.is_in_container() {
-            return None;
-        }
-        match &self.service {
-            Some(BrokerService::Supervisord(program)) => {
-                named_user(program.user.as_ref()?, format!("user= of the supervisord program {}", program.name))
-            }
-            Some(BrokerService::Systemd(unit)) => self.unit_user(unit),
-            _ => self.unit_user(candidate.unit.as_ref()?),
-        }
+/// Returns the user that the broker's unit or supervisord program names.
+pub(super) fn supervisor_user(launch: &Launch, candidate: &BrokerCandidate) -> Option<StartupUser> {
+    // The unit of a container names the user of Docker's client.
+    if launch.is_in_container() {
+        return None;
     }
+    match &launch.service {
+        Some(BrokerService::Supervisord(program)) => {
+            named_user(program.user.as_ref()?, format!("user= of the supervisord program {}", program.name))
+        }
+        Some(BrokerService::Systemd(unit)) => unit_user(launch, unit),
+        _ => unit_user(launch, candidate.unit.as_ref()?),
+    }
+}
 
-    fn unit_user(&self, unit: &str) -> Option<StartupUser> {
-        let setting = |key: &str| unit_setting(Path::new("/"), unit, key);
-        let Some(name) = setting("User") else {
-            // Without `User=`, the broker is known to run as root only if the unit runs Kafka's own script and was read
-            // completely. Any other command, or an unread drop-in, may change the user.
-            let command = setting("ExecStart")?.value;
-            let program = Path::new(command.split_whitespace().next()?).file_stem()?;
-            let stays_root = program == "kafka-server-start"
-                && self.standing == Standing::Intended
-                && setting("DynamicUser").is_none();
-            return stays_root.then(|| user_with_id(0, format!("systemd's default, as {unit} sets no User=")));
-        };
-        let mut user = named_user(&name.value, name.source())?;
-        if let Some(primary) = setting("Group").and_then(|group| group_id(&group.value)) {
-            user.gids.insert(0, primary);
-        }
-        if let Some(groups) = setting("SupplementaryGroups") {
-            user.gids.extend(groups.value.split_whitespace().filter_map(group_id));
-        }
-        Some(user)
+fn unit_user(launch: &Launch, unit: &str) -> Option<StartupUser> {
+    let setting = |key: &str| unit_setting(Path::new("/"), unit, key);
+    let Some(name) = setting("User") else {
+        // Without `User=`, the broker is known to run as root only if the unit runs Kafka's own script and was read
+        // completely. Any other command, or an unread drop-in, may change the user.
+        let command = setting("ExecStart")?.value;
+        let program = Path::new(command.split_whitespace().next()?).file_stem()?;
+        let stays_root = program == "kafka-server-start"
+            && launch.standing == Standing::Intended
+            && setting("DynamicUser").is_none();
+        return stays_root.then(|| user_with_id(0, format!("systemd's default, as {unit} sets no User=")));
+    };
+    let mut user = named_user(&name.value, name.source())?;
+    if let Some(primary) = setting("Group").and_then(|group| group_id(&group.value)) {
+        user.gids.insert(0, primary);
     }
+    if let Some(groups) = setting("SupplementaryGroups") {
+        user.gids.extend(groups.value.split_whitespace().filter_map(group_id));
+    }
+    Some(user)
 }
 
 fn group_id(name: &str) -> Option<u32> {

@@ -27,7 +27,6 @@ use crate::metadata::{
     VotersSource, features,
 };
 use crate::plan::RecoveryConfig;
-use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::text::{date_time, plural, topic_list};
 use crate::settings::topic_config::{TopicConfigFile, TopicEntry};
 use crate::settings::{Overrides, Settings, apply_overrides};
@@ -217,7 +216,7 @@ fn collect(
 ) -> Result<TopicSettings, OpError> {
     let may_read = reach >= Reach::MetadataLog;
     let mut topics = TopicSettings { default: candidate.broker.log_config, ..TopicSettings::default() };
-    let dir = metadata_dir(candidate, log_dirs);
+    let dir = candidate.metadata_log_among(log_dirs);
     topics.is_zookeeper = dir.is_none() && is_zookeeper(candidate, log_dirs);
     // The first snapshot is also the bootstrap metadata.
     let disk = CachedStorage::remembering();
@@ -316,19 +315,6 @@ fn node_metadata(
         quorum: files.quorum,
         bootstrap: files.bootstrap,
     }
-}
-
-impl BrokerCandidate {
-    /// Returns the directory of the node's metadata log, if its disk answers.
-    pub(crate) fn metadata_log(&self) -> Option<PathBuf> {
-        metadata_dir(self, &self.broker.log_dirs.value)
-    }
-}
-
-/// Returns the metadata log in the metadata log dir, else in any log dir.
-fn metadata_dir(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> Option<PathBuf> {
-    let own = if candidate.has_configured_log_dirs() { candidate.broker.metadata_dir() } else { None };
-    own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_LOG_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 
 /// Replays the metadata log, and adds its problems to `topics`.

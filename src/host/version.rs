@@ -5,9 +5,9 @@
 
 use std::path::Path;
 
+use super::BrokerCandidate;
 use super::identity::read_meta;
 use super::launch::{Launch, docker_dir, image_versions};
-use super::{BrokerCandidate, Host};
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::log::FindingCode;
 use crate::metadata::release_support::release_with_highest_level;
@@ -154,6 +154,13 @@ impl LastRelease {
         };
         of_log().or_else(of_memory).or_else(of_images).or_else(of_metadata)
     }
+
+    /// Checks whether this guess is certain enough for `plan`. It is if the release is known exactly, or if its series
+    /// is known and the plan has no damage that patch releases treat differently.
+    pub(super) fn is_enough_for(&self, plan: &RecoveryPlan) -> bool {
+        let mut findings = plan.partitions().flat_map(|partition| &partition.findings);
+        self.is_exact || !findings.any(|finding| PATCH_DEPENDENT.contains(&finding.code))
+    }
 }
 
 /// Returns the version in the server log's last run. Brokers that share an installation also share its log, so the run
@@ -164,21 +171,6 @@ fn logged_version(candidate: &BrokerCandidate, launch: &Launch) -> Option<KafkaV
     let mut ours = candidate.broker.log_dirs.value.iter().map(|dir| launch.as_seen_by_broker(dir));
     let is_ours = ours.any(|dir| run.log_dirs.iter().any(|named| dir == Path::new(named)));
     is_ours.then_some(version)
-}
-
-impl Host {
-    /// Checks whether the broker's version is certain enough for `plan`. A guess is enough if the last release is known
-    /// exactly, or if its series is known and the plan has no damage that patch releases treat differently.
-    pub(crate) fn settles_version_of(&self, plan: &RecoveryPlan) -> bool {
-        let needs_patch = || {
-            plan.partitions()
-                .flat_map(|partition| &partition.findings)
-                .any(|finding| PATCH_DEPENDENT.contains(&finding.code))
-        };
-        let is_enough = |last: &LastRelease| last.is_exact || !needs_patch();
-        self.version.version == plan.kafka_version
-            && (!self.version.is_guess() || self.last_release.as_ref().is_some_and(is_enough))
-    }
 }
 
 #[cfg(test)]

@@ -3,12 +3,13 @@
 //! `host::topics` uses the result in place of a KRaft metadata log. The *image* is that metadata: the topics, their
 //! settings and replicas, and the brokers.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use crate::client::network;
 use crate::client::zookeeper::{Ensemble, ZooKeeperError};
 use crate::context::clock;
+use crate::engine::lock;
 use crate::metadata::MetadataImage;
 use crate::settings::BrokerConfig;
 
@@ -109,7 +110,7 @@ fn ensemble(broker: &BrokerConfig, connect: &str) -> Result<Ensemble, String> {
 fn read(ensemble: &Ensemble) -> ZooKeeperAnswer {
     static LAST: Mutex<Option<(Ensemble, Instant, ZooKeeperAnswer)>> = Mutex::new(None);
     // Other threads wait for this answer instead of asking too.
-    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut last = lock(&LAST);
     if let Some((asked, at, answer)) = last.as_ref()
         && asked == ensemble
         && at.elapsed() < REUSE

@@ -391,6 +391,37 @@ impl Finding {
         self.next = next.into();
         self
     }
+
+    /// Checks whether this finding cannot be about any record.
+    pub(crate) fn is_quiet(&self) -> bool {
+        self.severity == Severity::Routine && self.offset.is_none()
+    }
+
+    /// Checks whether Kafka's recovery removes the bytes of this finding.
+    pub(crate) fn is_cut(&self) -> bool {
+        use FindingCode as Code;
+        let removes = matches!(
+            self.code,
+            Code::TornTail
+                | Code::ZeroTail
+                | Code::CrcMismatch
+                | Code::LengthTooSmall
+                | Code::LengthPastEnd
+                | Code::ControlRecordInvalid
+                | Code::OffsetsGoBack
+                | Code::OffsetOverflow
+                | Code::SegmentDropped
+                | Code::LogStartBeyondEnd
+                | Code::SwapIncomplete
+        );
+        removes && self.lost_bytes > 0 && !self.survives_startup()
+    }
+
+    /// Returns the finding of a loss that an operator has accepted: a note, which no longer forbids the start.
+    pub(crate) fn accepted(&self) -> Self {
+        let text = format!("{} An operator has accepted this loss.", self.text);
+        Self { severity: Severity::Routine, text, next: String::new(), ..self.clone() }
+    }
 }
 
 impl FindingCode {

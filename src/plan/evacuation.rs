@@ -24,9 +24,8 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use super::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, sha256};
+use super::{FileStamp, LogDirPlan, PartitionPlan, sha256};
 use crate::format::file_name::PartitionFile;
-use crate::log::FindingCode;
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::Evacuate;
 use crate::terms::{CommandLine, Order};
@@ -110,26 +109,6 @@ impl<'a> Evacuation<'a> {
     pub(crate) fn targets(self) -> impl Iterator<Item = &'a Path> {
         let targets = self.others.iter().filter(|dir| dir.arrival.is_some());
         targets.map(|dir| dir.path.as_path())
-    }
-}
-
-impl RecoveryPlan {
-    /// Returns the parts of this plan if it is an evacuation: a move whose first log dir is on a failed disk.
-    pub(crate) fn evacuation(&self) -> Option<Evacuation<'_>> {
-        let (source, others) = self.log_dirs.split_first()?;
-        let config = self.config_change()?;
-        (self.act == PlanKind::Move).then_some(Evacuation { source, others, config })
-    }
-
-    /// Returns the instruction that takes an evacuated log dir out of the broker's configuration.
-    pub(crate) fn config_change(&self) -> Option<&str> {
-        let mut findings = self.log_dirs.first()?.findings.iter();
-        Some(&findings.find(|finding| finding.code == FindingCode::FailedDisk)?.next)
-    }
-
-    /// Checks whether this plan salvages a copy that an evacuation made.
-    pub(crate) fn salvages_copy(&self) -> bool {
-        self.act == PlanKind::Salvage && (self.partitions()).any(|log| unsalvaged(&log.stamps).next().is_some())
     }
 }
 

@@ -8,11 +8,13 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::cleanup::DeletionCost;
+use super::evacuation::{Evacuation, unsalvaged};
+use super::loss::ACCEPTED_LOSSES;
 use super::metadata::MetadataMethod;
 use super::step::Quarantine;
 use super::{Class, DirRepair, DirUndo, ReplicaEvidence, Step, TruncationTarget, Verdict};
 use crate::format::file_name::PartitionFile;
-use crate::log::{Finding, SegmentLimits, SegmentScan, Shortcut};
+use crate::log::{Finding, FindingCode, SegmentLimits, SegmentScan, Shortcut};
 use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 /// How a log dir's broker stopped.
@@ -398,6 +400,35 @@ impl RecoveryPlan {
         };
         let of_logs = self.partitions().filter_map(of_partition).max();
         of_logs.max(has_dir_repairs.then_some(Class::A))
+    }
+
+    /// Checks whether this plan records that losses are accepted.
+    pub(crate) fn accepts_losses(&self) -> bool {
+        let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
+        self.undoes.is_none()
+            && repairs.any(|repair| matches!(repair, DirRepair::Write { file, .. } if file == ACCEPTED_LOSSES))
+    }
+
+    pub(crate) fn has_move(&self) -> bool {
+        self.partitions().any(|log| matches!(log.verdict, Verdict::Move(_)))
+    }
+
+    /// Returns the parts of this plan if it is an evacuation: a move whose first log dir is on a failed disk.
+    pub(crate) fn evacuation(&self) -> Option<Evacuation<'_>> {
+        let (source, others) = self.log_dirs.split_first()?;
+        let config = self.config_change()?;
+        (self.act == PlanKind::Move).then_some(Evacuation { source, others, config })
+    }
+
+    /// Returns the instruction that takes an evacuated log dir out of the broker's configuration.
+    pub(crate) fn config_change(&self) -> Option<&str> {
+        let mut findings = self.log_dirs.first()?.findings.iter();
+        Some(&findings.find(|finding| finding.code == FindingCode::FailedDisk)?.next)
+    }
+
+    /// Checks whether this plan salvages a copy that an evacuation made.
+    pub(crate) fn salvages_copy(&self) -> bool {
+        self.act == PlanKind::Salvage && (self.partitions()).any(|log| unsalvaged(&log.stamps).next().is_some())
     }
 }
 

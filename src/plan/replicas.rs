@@ -153,20 +153,18 @@ fn replica_advice(finding: &Finding) -> Option<String> {
     })
 }
 
-impl Finding {
-    /// Adds the advice that needs another replica, unless the partition has none.
-    ///
-    /// `others` returns the other brokers that hold the partition, or `None` if they are unknown.
-    pub(crate) fn advise_other_replicas(&mut self, others: impl FnOnce() -> Option<Vec<i32>>) {
-        let Some(help) = replica_advice(self) else { return };
-        let condition = match others().as_deref() {
-            Some([]) => return,
-            Some(_) => "The partition is replicated, so",
-            None => "If the partition is replicated,",
-        };
-        let next = format!("{} {condition} {help}.", self.next);
-        next.trim_start().clone_into(&mut self.next);
-    }
+/// Adds to `finding` the advice that needs another replica, unless the partition has none.
+///
+/// `others` returns the other brokers that hold the partition, or `None` if they are unknown.
+pub(crate) fn advise_other_replicas(finding: &mut Finding, others: impl FnOnce() -> Option<Vec<i32>>) {
+    let Some(help) = replica_advice(finding) else { return };
+    let condition = match others().as_deref() {
+        Some([]) => return,
+        Some(_) => "The partition is replicated, so",
+        None => "If the partition is replicated,",
+    };
+    let next = format!("{} {condition} {help}.", finding.next);
+    next.trim_start().clone_into(&mut finding.next);
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{CHOOSE, CLOSE, Dialog, KeyHint, Theme, fit, row_mark};
 use crate::dashboard::operation;
 use crate::dashboard::operation::rules::{item, repair_choices, tried};
-use crate::dashboard::panes::{cluster_volumes, volumes};
+use crate::dashboard::panes::cluster_volumes;
 use crate::dashboard::query::{ReportCommand, ReportKind};
 use crate::dashboard::selection::{selected_partition, selected_topic, selected_volume};
 use crate::dashboard::state::State;
@@ -102,7 +102,7 @@ fn subject(state: &State) -> String {
     let name = partition.or_else(|| selected_topic(state)).or_else(|| match state.view.pane {
         PaneId::Overview | PaneId::Recovery | PaneId::Log | PaneId::KafkaLog => Some("this broker".to_owned()),
         PaneId::Volumes if state.view.cluster_volumes.is_none() => {
-            Some(volumes::text::label(state.shown(), &selected_volume(state)?))
+            Some(state.shown().logs.dir_label(&selected_volume(state)?))
         }
         _ => None,
     });

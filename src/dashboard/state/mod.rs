@@ -7,7 +7,6 @@ pub(crate) mod lifecycle;
 pub(crate) mod logs;
 pub(crate) mod notice;
 pub(crate) mod sample;
-mod sample_age;
 pub(crate) mod session;
 pub(crate) mod startup;
 pub(crate) mod view;
@@ -18,6 +17,7 @@ use jiff::tz::TimeZone;
 
 use self::lifecycle::LifecyclePhase;
 use self::logs::row::PartitionRow;
+use self::sample::SampleDetail;
 use self::session::Session;
 use self::view::View;
 use self::world::World;
@@ -26,7 +26,11 @@ use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::forms::route::state::ActiveRun;
 use crate::plan::AdminAction;
 use crate::present::admin::freeing::Freeing;
+use crate::present::text;
 use crate::terms::Timestamp;
+
+/// Sampled sizes that are older than this many ms show their age.
+const LIVE_MS: i64 = 5_000;
 
 /// The settings with which a session starts.
 #[derive(Debug, Clone)]
@@ -179,5 +183,33 @@ impl State {
     /// Checks whether the broker must be stopped before any repair: it is in a crash loop, or its startup does harm.
     pub(crate) fn must_stop(&self) -> bool {
         self.world.logs.crash_loop().is_some() || self.startup_hazard().is_some()
+    }
+
+    /// Returns what the screen needs from the next *sample*, the periodic listing of a running broker's files.
+    pub(crate) fn sample_detail(&self) -> SampleDetail {
+        let open = match self.view.pane {
+            PaneId::Recovery if self.world.is_starting().is_none() => return SampleDetail::CrashCost,
+            PaneId::Segments => self.view.segments.open.clone(),
+            PaneId::Volumes => {
+                self.view.volumes.files.as_ref().map(|listing| (listing.dir.clone(), listing.name.clone()))
+            }
+            _ => None,
+        };
+        open.map_or(SampleDetail::Nothing, SampleDetail::Partition)
+    }
+
+    /// Returns the age of the sampled sizes, if they are no longer live. It names the log dir if only one is late.
+    pub(crate) fn sample_age(&self) -> Option<String> {
+        let world = self.shown();
+        let now = self.frozen.as_ref().map_or(self.now, |frozen| frozen.since);
+        let dirs = &world.logs.sample.as_ref()?.dirs;
+        let late = dirs.iter().filter(|dir| now.0.saturating_sub(dir.at.0) > LIVE_MS);
+        let oldest = late.clone().min_by_key(|dir| dir.at)?;
+        let age = text::span(oldest.at, now)?;
+        Some(if dirs.len() > 1 && late.count() == 1 {
+            format!("{} is {age} old", world.logs.dir_label(&oldest.files.path))
+        } else {
+            format!("{age} old")
+        })
     }
 }

@@ -1,10 +1,8 @@
-//! Holds the progress of a Kafka startup that the dashboard watches, and applies it to the rows of the partitions.
+//! Holds the progress of a Kafka startup that the dashboard watches.
 
-use super::logs::Logs;
-use super::logs::row::{DirRow, LogId, StartupRow};
+use super::logs::row::{DirRow, LogId};
 use crate::check::crash_loop::{self, StartupForecast};
 use crate::check::health::startup::count_losses;
-use crate::engine::LogState;
 use crate::log::Severity;
 use crate::observe::server_log::{LoggedProblem, StartupEnd, StartupPhase};
 use crate::observe::{DirReport, StartupHistory, StartupReport, WorkReport};
@@ -72,7 +70,7 @@ impl WatchedStartup {
     }
 
     pub fn dir(&self, row: &DirRow) -> Option<&DirReport> {
-        self.report.dirs.iter().find(|dir| is_same(row, &dir.path))
+        self.report.dirs.iter().find(|dir| row.is_reported_as(&dir.path))
     }
 
     /// Returns the partitions that Kafka's recovery threads are working on, with their log dirs.
@@ -85,41 +83,4 @@ impl WatchedStartup {
     pub fn losses(&self) -> u64 {
         count_losses(&self.once.troubles)
     }
-}
-
-impl Logs {
-    /// Resets the progress of all partitions, because the broker loads them now.
-    pub(crate) fn on_startup_begun(&mut self) {
-        self.on_scan_started();
-        self.rates.restart();
-        for row in self.rows_mut() {
-            row.startup = Some(StartupRow { bytes: row.startup_reads, ..StartupRow::default() });
-        }
-    }
-
-    /// Ends the loading phase. Kafka does not report every partition that it loads, so the rest are done too.
-    pub(crate) fn on_logs_loaded(&mut self, report: &StartupReport) -> bool {
-        let is_offline = |row: &DirRow| report.dirs.iter().any(|dir| dir.offline && is_same(row, &dir.path));
-        let offline: Vec<bool> = self.dirs.iter().map(is_offline).collect();
-        let mut has_changed = false;
-        for row in self.rows_mut().filter(|row| row.startup.is_some()) {
-            let state = (offline.get(row.dir) != Some(&true)).then_some(LogState::Done);
-            has_changed |= std::mem::replace(&mut row.state, state) != state;
-        }
-        has_changed
-    }
-
-    /// Forgets the progress of a startup that failed, and keeps its losses.
-    pub(crate) fn on_startup_aborted(&mut self) {
-        for row in self.rows_mut() {
-            row.state = None;
-            (row.segments_read, row.bytes_read) = (0, 0);
-            row.startup.take_if(|startup| startup.worst.is_none());
-        }
-    }
-}
-
-/// Checks whether `path`, as the broker sees it, is this log dir. A container's log dir appears under `/proc`.
-pub(crate) fn is_same(row: &DirRow, path: &str) -> bool {
-    row.path.as_os_str() == path || (row.path.starts_with("/proc") && row.path.ends_with(path.trim_start_matches('/')))
 }

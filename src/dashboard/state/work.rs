@@ -16,8 +16,6 @@ pub enum WorkKind {
     Scan,
     /// Every segment is read in full, nothing is changed.
     Verify,
-    /// Names and small files are checked for problems that affect startup. Nothing is changed.
-    Preflight,
     /// A separate process applies a plan.
     Apply {
         job: String,

@@ -274,7 +274,7 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     };
     work.stopping = true;
     effects.push(match &work.kind {
-        WorkKind::Scan | WorkKind::Verify | WorkKind::Preflight => Effect::CancelPlan,
+        WorkKind::Scan | WorkKind::Verify => Effect::CancelPlan,
         WorkKind::Apply { job, .. } => Effect::StopJob { job: job.clone() },
     });
     state.view.tell(NoticeLevel::Note, "Stopping…", state.now);

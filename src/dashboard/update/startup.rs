@@ -6,7 +6,7 @@ use crate::dashboard::selection::find_log;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::startup::{OneTimeEvents, StartupProblem, WatchedStartup, is_same as is_same_dir};
+use crate::dashboard::state::startup::{OneTimeEvents, StartupProblem, WatchedStartup};
 use crate::engine::LogState;
 use crate::log::Severity;
 use crate::observe::server_log::{LoggedProblem, StartupEnd, StartupPhase};
@@ -142,7 +142,7 @@ fn find(state: &State, report: &StartupReport, dir: Option<usize>, name: &str) -
     let logs = &state.world.logs;
     let path = dir.and_then(|dir| report.dirs.get(dir)).map(|dir| &dir.path);
     match path {
-        Some(path) => logs.id(logs.dirs.iter().position(|row| is_same_dir(row, path))?, name),
+        Some(path) => logs.id(logs.dirs.iter().position(|row| row.is_reported_as(path))?, name),
         None => find_log(name, state),
     }
 }

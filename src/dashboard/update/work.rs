@@ -133,7 +133,6 @@ fn on_started(state: &mut State, kind: WorkKind, at: Timestamp) {
     world.logs.stop_check();
     match &kind {
         WorkKind::Scan | WorkKind::Verify => world.logs.on_scan_started(),
-        WorkKind::Preflight => {}
         WorkKind::Apply { plan, .. } => {
             world.killed = None;
             world.logs.check.is_at_gate = false;

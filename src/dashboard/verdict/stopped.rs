@@ -13,7 +13,6 @@ use crate::check::verdict::{CheckProgress, Label, START_SOURCES, StartCause, Sta
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::action::PaneId;
 use crate::dashboard::state::logs::Logs;
-use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::World;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::engine::JobOutcome;
@@ -254,8 +253,7 @@ fn second_problem(report: &HostReport) -> Option<String> {
 /// check prepares, and `None` if neither is under way.
 pub(crate) fn progress(state: &State) -> Option<String> {
     let world = state.shown();
-    let scan = world.running().filter(|work| work.kind != WorkKind::Preflight);
-    if let Some(work) = scan
+    if let Some(work) = world.running()
         && world.logs.reaches_all()
     {
         return Some(work_progress(work));

@@ -32,6 +32,7 @@ use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
 use crate::plan::loss::has_lost_tail;
 use crate::plan::preflight::{MISSING_ID_IS_STRAY, is_index_lost};
 use crate::plan::recovery::WRITE_TOPIC_ID;
+use crate::plan::replicas::advise_other_replicas;
 use crate::plan::{EntryKind, OnLoss, PartitionPlan, Verdict, verify_segments};
 use crate::terms::{FileError, Offset, Order};
 
@@ -178,7 +179,7 @@ impl LogPlanner<'_> {
         }
         let partition = &target.inputs.topic_partition;
         for finding in &mut plan.findings {
-            finding.advise_other_replicas(|| self.spec.salvage.others_of(partition));
+            advise_other_replicas(finding, || self.spec.salvage.others_of(partition));
         }
         self.reader.contents.keep(&mut plan);
         log_partition_plan(&plan);

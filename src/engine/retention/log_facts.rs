@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::index_end::{last_time, last_written_time, tail_starts};
-use super::offset_gaps::without_compaction_gaps;
+use super::offset_gaps::{find_gaps, without_compaction_gaps};
 use super::segment_age::AgeCheck;
 use crate::disk::{
     DiskAction, DiskEntryKind, DiskError, FileStat, ListedEntry, ReadAt, ReadOptions, ReadRateLimiter, SegmentBytes,
@@ -132,7 +132,7 @@ pub(in crate::engine) fn log_facts(
         // An earlier read with findings is not reused, because only a new read would report them again.
         let closed = earlier.filter(|log| log.findings.is_empty()).and_then(|log| log.segments.split_last());
         let read = reader.segments(&groups, context.recovered_from, closed.map_or(&[], |(_, segments)| segments));
-        let gaps = reader.gaps(listed, &groups, context.gaps);
+        let gaps = find_gaps(&mut reader, listed, &groups, context.gaps);
         let gaps = without_compaction_gaps(files.storage, &dir, listed, gaps);
         reader.findings.extend(gaps.findings());
         read

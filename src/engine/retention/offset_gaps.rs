@@ -100,7 +100,7 @@ fn suspect_gaps(
     let pace = ReadRateLimiter::unlimited();
     let files = PartitionFiles { storage, pace: &pace, is_live: false, is_wanted };
     let (groups, _) = group(listed);
-    LogFactsReader::new(&files, dir).gaps(listed, &groups, GapCheck::Suspects)
+    find_gaps(&mut LogFactsReader::new(&files, dir), listed, &groups, GapCheck::Suspects)
 }
 
 /// Finds the gaps between the segments of a compacted log that its cleaner, which has reached `dirty_from`, did not make.
@@ -169,40 +169,43 @@ fn gap_at_start(listed: &[ListedEntry]) -> Option<OffsetGap> {
     Some(OffsetGap { after: from, from, to })
 }
 
-impl LogFactsReader<'_> {
-    /// Returns the gaps between segments. A segment with an unreadable end is skipped, and one whose end is too far
-    /// from its last index entry is counted as unread.
-    pub(super) fn gaps(&mut self, listed: &[ListedEntry], groups: &[FilesOfSegment], which: GapCheck) -> GapSearch {
-        let numbers: BTreeSet<usize> = match which {
-            GapCheck::Unread => return GapSearch::default(),
-            GapCheck::Suspects => with_orphans(listed, groups).chain(gap_suspects(&sizes(groups))).collect(),
-            GapCheck::All => (0..groups.len().saturating_sub(1)).collect(),
+/// Returns the gaps between segments. A segment with an unreadable end is skipped, and one whose end is too far
+/// from its last index entry is counted as unread.
+pub(super) fn find_gaps(
+    reader: &mut LogFactsReader<'_>,
+    listed: &[ListedEntry],
+    groups: &[FilesOfSegment],
+    which: GapCheck,
+) -> GapSearch {
+    let numbers: BTreeSet<usize> = match which {
+        GapCheck::Unread => return GapSearch::default(),
+        GapCheck::Suspects => with_orphans(listed, groups).chain(gap_suspects(&sizes(groups))).collect(),
+        GapCheck::All => (0..groups.len().saturating_sub(1)).collect(),
+    };
+    let mut search = GapSearch::default();
+    search.gaps.extend(gap_at_start(listed));
+    for number in numbers {
+        let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
+            continue;
         };
-        let mut search = GapSearch::default();
-        search.gaps.extend(gap_at_start(listed));
-        for number in numbers {
-            let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
-                continue;
-            };
-            let tail = if (self.files.is_wanted)() {
-                self.tail_within(group, TimestampMethod::Tail, MAX_WALK_BYTES)
-            } else {
-                Err(TooFar)
-            };
-            let Ok(tail) = tail else {
-                search.unread += 1;
-                continue;
-            };
-            let Some((tail, from)) = tail.and_then(|tail| Some((tail, tail.next_offset?))) else {
-                continue;
-            };
-            // A corrupt or torn segment is reported by recovery instead.
-            if tail.end.0 == group.log.len && from < next.base_offset {
-                search.gaps.push(OffsetGap { after: group.base_offset, from, to: next.base_offset });
-            }
+        let tail = if (reader.files.is_wanted)() {
+            reader.tail_within(group, TimestampMethod::Tail, MAX_WALK_BYTES)
+        } else {
+            Err(TooFar)
+        };
+        let Ok(tail) = tail else {
+            search.unread += 1;
+            continue;
+        };
+        let Some((tail, from)) = tail.and_then(|tail| Some((tail, tail.next_offset?))) else {
+            continue;
+        };
+        // A corrupt or torn segment is reported by recovery instead.
+        if tail.end.0 == group.log.len && from < next.base_offset {
+            search.gaps.push(OffsetGap { after: group.base_offset, from, to: next.base_offset });
         }
-        search
     }
+    search
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use crate::format::properties::{Properties, Property};
 use crate::host::BrokerCandidate;
 use crate::host::launch::{Launch, Launches};
 use crate::host::ports::is_dedicated_controller;
+use crate::host::startup::supervisor_user;
 use crate::metadata::MetadataImage;
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::process::words_in;
@@ -265,7 +266,7 @@ impl Jvm {
         let process =
             candidate.pid.and_then(|pid| find_brokers(proc).brokers.into_iter().find(|process| process.pid == pid));
         let named = process.as_ref().and_then(process_user).or_else(|| {
-            let user = launch.container_user().or_else(|| launch.supervisor_user(candidate))?;
+            let user = launch.container_user().or_else(|| supervisor_user(launch, candidate))?;
             Some(User::with_groups(user.uid, user.gids))
         });
         let named_id = named.as_ref().map(|user| user.uid);

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
@@ -15,6 +15,7 @@ use serde::de::DeserializeOwned;
 use super::docker::{DockerContainer, DockerMount};
 use super::files::ContainerFiles;
 use super::installation::expand;
+use crate::engine::lock;
 use crate::format::bolt::BoltFile;
 use crate::observe::container_engine::{ContainerEngine, docker_dir};
 use crate::observe::{open_under, read_text, version_of_jar_dir};
@@ -93,7 +94,7 @@ fn containers_of(engine: ContainerEngine, root: &Path, max_age: Duration) -> Eng
     if !engine.can_be_asked(root) {
         return None;
     }
-    let mut answers = ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut answers = lock(&ANSWERS);
     answers.retain(|(of, at, _)| *of != engine || at.elapsed() < max_age);
     if let Some((_, _, answer)) = answers.iter().find(|(of, ..)| *of == engine) {
         return answer.clone();

@@ -48,35 +48,33 @@ impl BrokerService {
     }
 }
 
-impl Launch {
-    /// Sets the service of a broker that is or was in a container, and adds the output that only its engine has.
-    pub(super) fn add_container_service(&mut self, root: &Path) {
-        self.server_logs.extend(
-            self.docker.as_ref().filter(|container| container.log_file().is_none()).and_then(DockerContainer::output),
-        );
-        self.service = self.pod.map(BrokerService::Pod);
-        let Some(names) = self.docker.as_ref().map(DockerContainer::names).or_else(|| self.last_container.clone())
-        else {
-            return;
-        };
-        // Use the container's unit only if it can act on the container as it is now, because systemd ignores the stop
-        // of an inactive unit and the start of an active one. Otherwise Docker or Podman is the service.
-        let is_running = self.docker.as_ref().is_some_and(|container| container.pid().is_some());
-        self.container_unit = ContainerUnit::of(root, &names).filter(|unit| match unit.is_active {
-            Some(true) => is_running || !unit.outlasts_container,
-            Some(false) => !is_running,
-            None => true,
-        });
-        let unit = self.container_unit.as_ref().map(|unit| BrokerService::Systemd(unit.name.clone()));
-        let container = self.docker.as_ref().map(|container| BrokerService::Container(container.engine, names.name));
-        self.service = unit.or(container).filter(BrokerService::has_plain_name);
-    }
+/// Sets the service of a broker that is or was in a container, and adds the output that only its engine has.
+pub(super) fn add_container_service(launch: &mut Launch, root: &Path) {
+    launch.server_logs.extend(
+        launch.docker.as_ref().filter(|container| container.log_file().is_none()).and_then(DockerContainer::output),
+    );
+    launch.service = launch.pod.map(BrokerService::Pod);
+    let Some(names) = launch.docker.as_ref().map(DockerContainer::names).or_else(|| launch.last_container.clone())
+    else {
+        return;
+    };
+    // Use the container's unit only if it can act on the container as it is now, because systemd ignores the stop
+    // of an inactive unit and the start of an active one. Otherwise Docker or Podman is the service.
+    let is_running = launch.docker.as_ref().is_some_and(|container| container.pid().is_some());
+    launch.container_unit = ContainerUnit::of(root, &names).filter(|unit| match unit.is_active {
+        Some(true) => is_running || !unit.outlasts_container,
+        Some(false) => !is_running,
+        None => true,
+    });
+    let unit = launch.container_unit.as_ref().map(|unit| BrokerService::Systemd(unit.name.clone()));
+    let container = launch.docker.as_ref().map(|container| BrokerService::Container(container.engine, names.name));
+    launch.service = unit.or(container).filter(BrokerService::has_plain_name);
 }
 
 impl Launches {
     /// Sets the service of `launch`. `seen_unit` is the unit in which the broker was found.
     pub(super) fn add_service(&self, launch: &mut Launch, seen_unit: Option<&str>) {
-        launch.add_container_service(&self.root);
+        add_container_service(launch, &self.root);
         if launch.docker.is_none() && launch.service.is_none() {
             launch.service = self.on_host(launch, seen_unit).filter(BrokerService::has_plain_name);
         }

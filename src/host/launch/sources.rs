@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::docker::DockerContainer;
 use super::files::ContainerFiles;
 use super::installation::{add_installation, expand};
+use super::service::add_container_service;
 use super::{Launch, Standing, docker_dir, in_dir};
 use crate::context::{Context, DataOrigin};
 use crate::disk::files;
@@ -126,7 +127,7 @@ impl Launches {
     fn of_log_dirs(context: &Context, candidate: &BrokerCandidate) -> Launch {
         let last = LastBroker::read(context).filter(|last| last.log_dirs == candidate.broker.log_dirs.value);
         let mut launch = Self::container_of(candidate).or_else(|| Some(last?.launch())).unwrap_or_default();
-        launch.add_container_service(Path::new("/"));
+        add_container_service(&mut launch, Path::new("/"));
         launch
     }
 

@@ -19,6 +19,7 @@ use crate::mirror::{
     CopiedTo, HiddenMirror, MirrorClusterFacts, Thinning, copied_to, hidden_mirrors, may_be_mirrored, shows_a_mirror,
     unread_syncs,
 };
+use crate::ops::metadata::with_substitute_settings;
 use crate::ops::retention::host_logs::{Extent, ask_and_read};
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::{Context, OpError};
@@ -59,7 +60,7 @@ impl SegmentQuery<'_> {
 
     /// Reads the partitions with the best settings that can be found, and selects their deletable segments.
     pub(super) fn answer(&self, context: &Context, own: &Host) -> Result<(HostLogs, Deletable), OpError> {
-        let substitute = own.with_substitute_settings();
+        let substitute = with_substitute_settings(own);
         let host = substitute.as_ref().unwrap_or(own);
         let (shortened, limits) = match &self.request.goal {
             CleanupGoal::Shorten { names, limits } => (names.as_slice(), *limits),

@@ -331,11 +331,9 @@ fn newest_backup(context: &Context, node: &LocalNode) -> Result<Option<(PathBuf,
     Ok(newest)
 }
 
-impl Host {
-    /// Returns this host with the topic settings of the controllers or of a backup, if the metadata log has lost them.
-    pub(crate) fn with_substitute_settings(&self) -> Option<Self> {
-        self.with_substitute(|| substitute_settings(self.context(), self))
-    }
+/// Returns `host` with the topic settings of the controllers or of a backup, if the metadata log has lost them.
+pub(crate) fn with_substitute_settings(host: &Host) -> Option<Host> {
+    host.with_substitute(|| substitute_settings(host.context(), host))
 }
 
 /// Returns the settings of the controllers, or else those of the newest backup. Returns `None` if the node's own are

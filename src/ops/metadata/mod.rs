@@ -10,7 +10,9 @@ use super::{ErrorCode, OpError};
 use crate::plan::metadata::{MetadataRefusal, RefusalKind};
 
 pub(crate) use crate::host::metadata::{committed_image, read_node};
-pub(crate) use backup::{better_backup, forgotten_text, forgotten_topics, read_backup, save_backup};
+pub(crate) use backup::{
+    better_backup, forgotten_text, forgotten_topics, read_backup, save_backup, with_substitute_settings,
+};
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair};
 pub(crate) use other_nodes::stopped_brokers;
 pub(crate) use plans::{MetadataRequest, check_still_safe, recommended_request};

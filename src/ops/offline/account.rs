@@ -34,7 +34,7 @@ use crate::ops::retention::{HostLogs, Unsure};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{
     AcceptedKind, Count, Holders, LossAccount, LossCause, LossEntry, LossOutlook, OtherCopies, RecordState, Unchecked,
-    is_dense, signs_of_lost_writes,
+    explains_sign, is_dense, signs_of_lost_writes,
 };
 use crate::plan::preflight::{Problem, StartupFacts};
 use crate::plan::retention::{LogFacts, WhatIf, WhatIfScope};
@@ -229,7 +229,7 @@ impl Books<'_> {
         });
         Some(without_signs.any(|then| {
             for dir in then.log_dirs.iter().filter(|dir| self.host.log_dirs.contains(&dir.path)) {
-                signs.retain(|sign| !dir.explains_sign(sign));
+                signs.retain(|sign| !explains_sign(dir, sign));
             }
             signs.is_empty()
         }))

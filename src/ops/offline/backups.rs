@@ -1,4 +1,4 @@
-//! Finds the *quarantine*, the directory in which a plan backs up what it removes, and its space and backups.
+//! Finds the space and the backups of the *quarantine*, the directory in which a plan backs up what it removes.
 //!
 //! [`RecoveryPlan::way_back`] judges from the limits gathered here whether a backup fits. The quarantine also holds the
 //! copies that krescue has saved of deleted segments. An undo is planned from a backup.
@@ -17,28 +17,8 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{BackupFit, BackupHeadroom, RecoveryPlan, SpaceLimit, WayBack};
 use crate::present::command_line::short_hash;
 use crate::present::offline::review::{backup_limit_text, undo_first_text};
-use crate::settings::{QuarantineSetting, Sourced, check_state_dir, is_tmpfs, own_variable};
+use crate::settings::{is_tmpfs, own_variable};
 use crate::terms::{CommandLine, Order as _};
-
-impl Context {
-    /// Returns the absolute path of the quarantine: the configured one, or else `quarantine` in the state dir. Returns
-    /// `None` if no backup is kept. It must not be inside one of `log_dirs`, where it would keep Kafka from starting.
-    pub(crate) fn quarantine(&self, log_dirs: &[PathBuf]) -> Result<Option<PathBuf>, OpError> {
-        let in_state_dir = || {
-            let state_dir = self.settings.state_dir.clone()?;
-            Some(state_dir.map(|dir| QuarantineSetting::Dir(dir.join("quarantine"))))
-        };
-        let Some(setting) = self.settings.quarantine.clone().or_else(in_state_dir) else {
-            return Ok(None);
-        };
-        let QuarantineSetting::Dir(dir) = setting.value else {
-            return Ok(None);
-        };
-        let dir = std::path::absolute(&dir).unwrap_or(dir);
-        check_state_dir(&Sourced::new(dir.clone(), setting.source), log_dirs)?;
-        Ok(Some(dir))
-    }
-}
 
 /// Compares the backup of `plan` with every limit of its quarantine.
 pub(crate) fn backup_evidence(context: &Context, plan: &RecoveryPlan) -> Vec<BackupFit> {

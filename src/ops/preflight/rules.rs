@@ -33,6 +33,7 @@ use crate::plan::preflight::{
     ClusterIdTrace, METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in,
     check_startup, evacuated, lacks_cluster_id, not_checked, rewrite_unreadable_checkpoint,
 };
+use crate::plan::replicas::advise_other_replicas;
 use crate::terms::{CommandLine, IoFailure, limits, shell};
 
 /// The default of `zookeeper.session.timeout.ms`.
@@ -79,7 +80,7 @@ fn advise(host: &Host, facts: &StartupFacts, problems: &mut [Problem]) {
     for problem in problems.iter_mut().filter(|problem| problem.fixes.is_empty()) {
         let name = problem.partition.as_deref().map(DirName::parse);
         if let Some(DirName::Normal(partition)) = &name {
-            (problem.finding).advise_other_replicas(|| holders(partition).others);
+            advise_other_replicas(&mut problem.finding, || holders(partition).others);
         }
     }
     if host.skips_batches() {

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -28,6 +28,7 @@ use self::cluster::Cluster;
 use self::replica::SimulatedReplica;
 use crate::client::recorded::{self, Reply};
 use crate::disk::{confined_to, files};
+use crate::engine::lock;
 use crate::host::last_run::DEMO_LOG;
 use crate::host::{Host, HostAccess};
 use crate::log::Severity;
@@ -263,10 +264,6 @@ fn reply(broker: i32, request: &dyn Any) -> Reply {
         }
         _ => Reply::Down,
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// What the demo's process shares with other processes, because the log dirs do not show it.

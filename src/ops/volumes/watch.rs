@@ -10,11 +10,12 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::load::ListedVolume;
 use crate::disk::{MAX_WAITING, RealStorage, Storage, Volume, map_while_waiting, other_files};
+use crate::engine::lock;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::{offset_index, time_index};
 use crate::ops::clock;
@@ -66,10 +67,6 @@ pub(crate) enum Examine {
 struct Watched {
     samples: VolumeSamples,
     next_search: Option<Instant>,
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Checks whether this process has sampled the volume before.

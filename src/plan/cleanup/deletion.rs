@@ -322,10 +322,6 @@ impl RecoveryPlan {
             && self.log_dirs.iter().all(|dir| *dir == dir.outside_part())
     }
 
-    pub(crate) fn has_move(&self) -> bool {
-        self.partitions().any(|log| matches!(log.verdict, Verdict::Move(_)))
-    }
-
     /// Checks whether a cleanup deletes something that only a backup can bring back and that Kafka would have kept.
     pub(crate) fn deletes_kept_data(&self) -> bool {
         self.partitions().any(|log| {

@@ -14,8 +14,6 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use crate::log::{Finding, Severity};
-use crate::plan::{DirRepair, RecoveryPlan};
 use crate::terms::Offset;
 
 /// The name of the file in a log dir.
@@ -126,23 +124,6 @@ impl AcceptedLosses {
     /// Checks whether a segment of `partition` was accepted as lost.
     pub(crate) fn has_segment_of(&self, partition: &str) -> bool {
         self.0.iter().any(|loss| loss.kind == AcceptedKind::Segment && loss.partition == partition)
-    }
-}
-
-impl Finding {
-    /// Returns the finding of a loss as a note, which no longer forbids the start.
-    pub(crate) fn accepted(&self) -> Self {
-        let text = format!("{} An operator has accepted this loss.", self.text);
-        Self { severity: Severity::Routine, text, next: String::new(), ..self.clone() }
-    }
-}
-
-impl RecoveryPlan {
-    /// Checks whether this plan records that losses are accepted.
-    pub(crate) fn accepts_losses(&self) -> bool {
-        let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
-        self.undoes.is_none()
-            && repairs.any(|repair| matches!(repair, DirRepair::Write { file, .. } if file == ACCEPTED_LOSSES))
     }
 }
 

@@ -21,7 +21,7 @@ use crate::terms::{Offset, Order, ProducerId, TopicPartition};
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, edited_at};
 pub(crate) use self::claim::{LossClaim, LossEvidence};
 pub(crate) use self::of_admin::DeletedHead;
-pub(crate) use self::of_plan::{Holders, LossOutlook, has_lost_tail, signs_of_lost_writes};
+pub(crate) use self::of_plan::{Holders, LossOutlook, explains_sign, has_lost_tail, signs_of_lost_writes};
 
 /// The records that are already lost, or that a plan or the next startup will delete.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -498,33 +498,6 @@ pub(crate) fn has_lost_tail(finding: &Finding) -> bool {
     finding.code == FindingCode::EndBelowHighWatermark && finding.lost_records.is_none()
 }
 
-impl Finding {
-    /// Checks whether this finding cannot be about any record.
-    pub(crate) fn is_quiet(&self) -> bool {
-        self.severity == Severity::Routine && self.offset.is_none()
-    }
-
-    /// Checks whether Kafka's recovery removes the bytes of this finding.
-    pub(crate) fn is_cut(&self) -> bool {
-        use FindingCode as Code;
-        let removes = matches!(
-            self.code,
-            Code::TornTail
-                | Code::ZeroTail
-                | Code::CrcMismatch
-                | Code::LengthTooSmall
-                | Code::LengthPastEnd
-                | Code::ControlRecordInvalid
-                | Code::OffsetsGoBack
-                | Code::OffsetOverflow
-                | Code::SegmentDropped
-                | Code::LogStartBeyondEnd
-                | Code::SwapIncomplete
-        );
-        removes && self.lost_bytes > 0 && !self.survives_startup()
-    }
-}
-
 /// Returns the partitions that look as they do after a power cut.
 pub(crate) fn signs_of_lost_writes(plan: &RecoveryPlan) -> impl Iterator<Item = &PartitionPlan> {
     let unclean = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
@@ -547,21 +520,19 @@ fn has_sign_of_lost_writes(log: &PartitionPlan) -> bool {
         || matches!(log.segments.as_slice(), [_, .., active] if active.bytes == 0)
 }
 
-impl LogDirPlan {
-    /// Checks whether this applied plan, and not a power failure, made the log look short in the later scan `now`. The
-    /// plan either cut the log there, or removed the marker of the clean shutdown that left the log so.
-    pub(crate) fn explains_sign(&self, now: &PartitionPlan) -> bool {
-        let last_base = now.segments.last().map(|segment| segment.base_offset);
-        let end = now.log_end_offset.or(last_base);
-        let marker = self.stamps.iter().find(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER);
-        let logs = now.stamps.iter().filter(|stamp| PartitionFile::parse(&stamp.name).is_log());
-        let written = logs.map(|stamp| stamp.mtime_ns).max();
-        let was_closed = self.stop == StopState::Clean && written <= marker.map(|stamp| stamp.mtime_ns);
-        self.partitions.iter().any(|then| {
-            then.dir_name == now.dir_name
-                && (was_closed || then.verdict.is_applied() && then.log_end_offset == end)
-                && (now.high_watermark <= end || now.high_watermark == then.high_watermark)
-                && !now.findings.iter().any(Finding::is_cut)
-        })
-    }
+/// Checks whether the plan `applied`, and not a power failure, made the log look short in the later scan `now`. The
+/// plan either cut the log there, or removed the marker of the clean shutdown that left the log so.
+pub(crate) fn explains_sign(applied: &LogDirPlan, now: &PartitionPlan) -> bool {
+    let last_base = now.segments.last().map(|segment| segment.base_offset);
+    let end = now.log_end_offset.or(last_base);
+    let marker = applied.stamps.iter().find(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER);
+    let logs = now.stamps.iter().filter(|stamp| PartitionFile::parse(&stamp.name).is_log());
+    let written = logs.map(|stamp| stamp.mtime_ns).max();
+    let was_closed = applied.stop == StopState::Clean && written <= marker.map(|stamp| stamp.mtime_ns);
+    applied.partitions.iter().any(|then| {
+        then.dir_name == now.dir_name
+            && (was_closed || then.verdict.is_applied() && then.log_end_offset == end)
+            && (now.high_watermark <= end || now.high_watermark == then.high_watermark)
+            && !now.findings.iter().any(Finding::is_cut)
+    })
 }

@@ -8,7 +8,7 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use super::{has_steps, has_work, is_changed, misses_clean_marker};
+use super::{has_steps, has_work, misses_clean_marker};
 use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::evacuation::Evacuation;
@@ -71,7 +71,7 @@ struct MainEffect {
 impl MainEffect {
     fn of(plan: &RecoveryPlan) -> Self {
         let effect = |verb, past, object| Self { verb, past, object };
-        let changed = plan.partitions().filter(|log| is_changed(log));
+        let changed = plan.partitions().filter(|log| log.is_changed());
         let names: Vec<&str> = changed.map(|log| log.dir_name.as_str()).collect();
         let partitions = names_text(&names);
         if let Some(undone) = &plan.undoes {
@@ -260,7 +260,7 @@ pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
 }
 
 fn undo(plan: &RecoveryPlan) -> Vec<PlanLine> {
-    let restores = match names_where(plan, is_changed).as_slice() {
+    let restores = match names_where(plan, PartitionPlan::is_changed).as_slice() {
         [] => "The log dirs' own files, as they were before that plan.".to_owned(),
         names => format!("The files of {} and the checkpoints, as they were before that plan.", names_text(names)),
     };
@@ -349,7 +349,7 @@ fn fixes(plan: &RecoveryPlan) -> String {
         let label = dir_label(plan, &dir.path);
         dir.mends.iter().map(move |fix| format!("{label}: {} ({}).", recovery::repair(fix), fix.reason()))
     });
-    let of_partitions = plan.partitions().filter(|log| is_changed(log)).flat_map(|log| {
+    let of_partitions = plan.partitions().filter(|log| log.is_changed()).flat_map(|log| {
         let name = &log.dir_name;
         log.steps.iter().map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
     });

@@ -56,14 +56,14 @@ pub(crate) fn is_changed(log: &PartitionPlan) -> bool {
 /// Returns the partitions that the plan changes, with their log dirs. Those that get shorter come first.
 fn changed_partitions(plan: &RecoveryPlan) -> Vec<(&LogDirPlan, &PartitionPlan)> {
     let logs = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
-    let mut logs: Vec<_> = logs.filter(|(_, log)| is_changed(log)).collect();
+    let mut logs: Vec<_> = logs.filter(|(_, log)| log.is_changed()).collect();
     logs.order_by_cached_key(|(_, log)| !effect::shortens(log));
     logs
 }
 
 /// Checks whether an apply changes more than checkpoints and markers.
 pub(crate) fn has_steps(plan: &RecoveryPlan) -> bool {
-    plan.partitions().any(is_changed) || plan.log_dirs.iter().any(|dir| !dir.mends.is_empty())
+    plan.partitions().any(PartitionPlan::is_changed) || plan.log_dirs.iter().any(|dir| !dir.mends.is_empty())
 }
 
 /// Checks whether an apply changes anything.

@@ -4,7 +4,7 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::work::WorkKind;
-use crate::engine::{DirProgress, JobEvent, JobOutcome, Progress};
+use crate::engine::{JobEvent, JobOutcome};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict, parse_partition};
 use crate::present::facts::BrokerRunState;
@@ -221,31 +221,25 @@ fn rows_that_move_keep_the_cursor_on_its_partition() {
 }
 
 #[test]
-fn a_preflight_shows_its_progress_and_can_be_stopped() {
+fn a_preflight_without_problems_does_not_say_that_the_start_is_safe() {
     let mut session = listed();
     session.take();
     session.type_keys(":preflight\n");
     assert_eq!(requests(&mut session), [Effect::Preflight]);
-    let kind = WorkKind::Preflight;
-    session.event(Event::WorkStarted { kind, at: NOW });
-    let all = DirProgress { logs_done: 1_200, logs_total: 48_000, ..DirProgress::default() };
-    let progress = Progress { dirs: vec![all], ..Progress::default() };
-    session.event(Event::Progress { progress, at: NOW });
-    session.assert_readable("1200/48000");
-    // It is asked for once.
-    session.type_keys(":preflight\n");
-    assert_eq!(requests(&mut session), []);
+    session.event(Event::Preflight([0, 0, 0]));
+    session.assert_readable("Preflight found no problems");
+    assert!(!session.screen(80, 24).contains("SAFE TO START"));
+}
+
+#[test]
+fn a_scan_can_be_stopped() {
+    let mut session = listed();
+    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
+    session.take();
     session.type_keys(":stop\n");
     assert_eq!(requests(&mut session), [Effect::CancelPlan]);
     assert!(session.screen(80, 24).contains("Stopping…"));
     session.event(Event::PlanCancelled);
     let screen = session.screen(80, 24);
     assert!(screen.contains("Stopped. Nothing was changed."), "{screen}");
-    session.take();
-    session.type_keys(":preflight\n");
-    assert_eq!(requests(&mut session), [Effect::Preflight]);
-    session.event(Event::WorkStarted { kind: WorkKind::Preflight, at: NOW });
-    session.event(Event::Preflight([0, 0, 0]));
-    session.assert_readable("Preflight found no problems");
-    assert!(!session.screen(80, 24).contains("SAFE TO START"));
 }

@@ -411,7 +411,7 @@ impl FreeSpaceView<'_> {
         let name = match row {
             Some(row) => volumes::text::volume_label(world, row),
             None if dir.as_os_str().is_empty() => "not known yet".to_owned(),
-            None => volumes::text::label(world, dir),
+            None => world.logs.dir_label(dir),
         };
         let usage = row.and_then(|row| row.facts.space).map(|space| {
             Span::raw(format!("  {}% used, {} free of {}", space.used_percent(), bytes(space.free), bytes(space.total)))

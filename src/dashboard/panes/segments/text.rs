@@ -8,7 +8,6 @@ use super::state::map::{MarkKind, SegmentMark};
 use super::state::outlook::RetentionOutlook;
 use crate::dashboard::action::{Operation, PaneId};
 use crate::dashboard::operation;
-use crate::dashboard::panes::volumes;
 use crate::dashboard::state::world::World;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::retention::surprise::Surprise;
@@ -205,7 +204,7 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Reten
                 Some(false) => "Follower, on",
                 None => "On",
             };
-            format!("{role} {}.", volumes::text::label(state.shown(), &log.facts.log_dir))
+            format!("{role} {}.", state.shown().logs.dir_label(&log.facts.log_dir))
         }),
     });
     let limits = if tally.unknown_partitions == 0 { limits_of_row(facts, outlook, row) } else { None };

@@ -16,24 +16,14 @@ use crate::terms::Timestamp;
 /// A projection further ahead than this many seconds is not worth a headline.
 const HORIZON_SECONDS: u64 = 30 * 86_400;
 
-/// Returns the label of a log dir: the shortest part of its path that tells it apart.
-pub(crate) fn label(world: &World, dir: &Path) -> String {
-    let index = world.logs.dir_at(dir);
-    if let Some(row) = index.and_then(|index| world.logs.dirs.get(index)) {
-        return row.label.clone();
-    }
-    let name = dir.file_name().unwrap_or(dir.as_os_str());
-    name.to_string_lossy().into_owned()
-}
-
 /// Returns one label for the log dirs that share the file system of `row`: `data1+data2`.
 pub(crate) fn volume_label(world: &World, row: &VolumeRow) -> String {
     let first = row.shares_with.as_ref().unwrap_or(&row.facts.dir);
-    let name = label(world, first);
+    let name = world.logs.dir_label(first);
     let others = rows(world).filter(|other| other.shares_with.as_ref() == Some(first));
     match others.collect::<Vec<_>>().as_slice() {
         [] => name,
-        [other] => format!("{name}+{}", label(world, &other.facts.dir)),
+        [other] => format!("{name}+{}", world.logs.dir_label(&other.facts.dir)),
         others => format!("{name}+{} more", others.len()),
     }
 }
@@ -234,7 +224,7 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
     let world = state.shown();
     let in_danger = rows(world).rev().filter(|row| condition(row).0 == Urgency::Danger);
     if let Some(row) = in_danger.max_by_key(|row| row.state) {
-        let name = label(world, &row.facts.dir);
+        let name = world.logs.dir_label(&row.facts.dir);
         return Some((Urgency::Danger, format!("{name} is {}", condition(row).1)));
     }
     let filling = rows(world).filter_map(|row| Some((forecast(state, row)?.outlook.full_in()?, row)));
@@ -246,7 +236,7 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
         return Some((if is_nearly_full { Urgency::Danger } else { Urgency::Work }, text));
     }
     if let Some(row) = rows(world).find(|row| row.state == LogDirState::Unknown || row.facts.space.is_none()) {
-        let name = label(world, &row.facts.dir);
+        let name = world.logs.dir_label(&row.facts.dir);
         return Some((Urgency::Work, format!("{name} cannot be read")));
     }
     let row = rows(world).rev().max_by_key(|row| used_percent(row))?;

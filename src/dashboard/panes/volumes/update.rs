@@ -276,7 +276,7 @@ fn details(state: &State) -> Option<Overlay> {
         lines.push(String::new());
     }
     lines.extend(text::figures(state, row));
-    Some(Overlay::Lines { title: format!("Log dir {}", text::label(world, &row.facts.dir)), lines, scroll: 0 })
+    Some(Overlay::Lines { title: format!("Log dir {}", world.logs.dir_label(&row.facts.dir)), lines, scroll: 0 })
 }
 
 /// Returns the dir name of the selected partition, or of the first partition of the selected topic.

@@ -1,14 +1,15 @@
 //! Holds the newest report of the *check*, which is the dashboard's automatic `krescue preflight`. The check runs the
 //! preflight *rules*, which read no batches, then scans the partitions, and then chooses a next step (the *advice*).
 //!
-//! A *row* is the state of one partition dir. A replayed recording has no report, so one is made from its rows.
+//! A *row* is the state of one partition dir. A replayed recording has no report, so one is made from its rows. The
+//! report's *loss account* lists the records that Kafka's startup would delete, and whether a leader has a copy.
 
 use std::path::Path;
 use std::sync::Arc;
 
 use super::results::is_problem;
 use super::row::{LogId, PartitionRow};
-use super::status::RowStatus;
+use super::status::{RowLoss, RowStatus};
 use super::{Check, Derived, HeldVerdict, Logs, Rules, VerdictSource};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::startup::StartupCheck;
@@ -18,8 +19,9 @@ use crate::check::verdict::{Label, StartVerdict};
 use crate::dashboard::state::advice::BrokerAdvice;
 use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
 use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText, stopped};
-use crate::plan::RecoveryPlan;
+use crate::plan::loss::{Count, LossCause};
 use crate::plan::preflight::{Problem, ProblemKind};
+use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
@@ -320,5 +322,40 @@ impl Logs {
         let dir = problem.dir.as_deref().and_then(|dir| self.dir_at(dir));
         let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.id(dir, name));
         problem.finding.survives_startup() || id.is_none_or(|id| !self.check.outdated.contains(&id))
+    }
+
+    /// Returns the loss to show for `row`. An undecided partition takes its numbers from the loss account, so that the
+    /// row agrees with the verdict. The records are unknown until the account has counted them.
+    pub(crate) fn loss_of(&self, row: &PartitionRow) -> RowLoss {
+        let own = row.loss();
+        let is_open = matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed);
+        if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
+            return own;
+        }
+        let entries = self.report().map_or_default(|report| report.loss.entries.as_slice());
+        let key = (LossCause::StartupRecovery, &row.dir_name);
+        let rest = entries.iter().skip(entries.partition_point(|entry| (entry.cause, &entry.partition) < key));
+        let cuts = rest.take_while(|entry| (entry.cause, &entry.partition) == key);
+        match Count::total(cuts.clone()).number() {
+            records @ (None | Some(1..)) if is_open => RowLoss { records, bytes: cuts.map(|entry| entry.bytes).sum() },
+            _ if !self.has_check() || is_open && !self.awaits_verdict() => own,
+            // The row counts only valid records, so its number would differ from the account's.
+            _ => {
+                let cuts = row.findings.iter().filter(|finding| finding.is_cut());
+                RowLoss { records: None, bytes: own.bytes.max(cuts.map(|finding| finding.lost_bytes).sum()) }
+            }
+        }
+    }
+
+    /// Returns what Kafka would cut from `rows`, or the records without a proved copy if the verdict counts any.
+    pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<RowLoss> {
+        let losses = rows.iter().filter_map(|id| Some(self.loss_of(self.row(*id)?)));
+        let sum = losses.reduce(|sum, loss| RowLoss {
+            records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
+            bytes: sum.bytes.saturating_add(loss.bytes),
+        })?;
+        let cuts = self.report().into_iter().flat_map(|report| report.loss.of_cause(LossCause::StartupRecovery));
+        let lost = Count::total(cuts.filter(|entry| entry.is_data_loss())).number();
+        Some(RowLoss { records: lost.filter(|records| *records > 0).or(sum.records), ..sum })
     }
 }

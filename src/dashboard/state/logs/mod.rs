@@ -22,6 +22,7 @@ use self::write_rates::WriteRates;
 use super::advice::BrokerAdvice;
 use super::lifecycle::Lifecycle;
 use super::sample::HostSample;
+use super::work::RunningWork;
 use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::StartupCheck;
@@ -32,6 +33,7 @@ use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
 use crate::engine::{JobEvent, LogState};
 use crate::log::{Finding, Severity};
 use crate::mirror::InternalTopic;
+use crate::observe::StartupReport;
 use crate::observe::server_log::StartupEnd;
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::loss::Count;
@@ -96,6 +98,15 @@ impl Logs {
         self.dirs.iter().position(|dir| dir.path == path)
     }
 
+    /// Returns the label of a log dir: the shortest part of its path that tells it apart.
+    pub(crate) fn dir_label(&self, dir: &Path) -> String {
+        if let Some(row) = self.dirs.iter().find(|row| row.path == dir) {
+            return row.label.clone();
+        }
+        let name = dir.file_name().unwrap_or(dir.as_os_str());
+        name.to_string_lossy().into_owned()
+    }
+
     pub fn id(&self, dir: usize, dir_name: &str) -> Option<LogId> {
         self.by_name.get(&(dir, dir_name.to_owned())).copied()
     }
@@ -141,6 +152,16 @@ impl Logs {
     pub(crate) fn on_sample(&mut self, sample: HostSample) {
         self.writes.record(self.sample.as_ref(), &sample);
         self.sample = Some(sample);
+    }
+
+    /// Updates the read rates from the newest counters of a scan or a job.
+    pub(crate) fn measure(&mut self, work: &RunningWork) {
+        self.rates.measure(work, &self.rows);
+    }
+
+    /// Updates the read rates from the newest report of Kafka's startup.
+    pub(crate) fn measure_startup(&mut self, report: &StartupReport) {
+        self.rates.measure_startup(report, &self.rows);
     }
 
     /// Returns the write rates, if the broker is running and they have been measured.
@@ -204,10 +225,6 @@ impl Logs {
         *ids = rows.iter().map(|row| row.id).collect();
         rows.retain(|row| row.is_listed);
         rows
-    }
-
-    pub(super) fn rows_mut(&mut self) -> impl Iterator<Item = &mut PartitionRow> {
-        self.rows.iter_mut()
     }
 
     /// Takes one event of a scan or of a job, and returns whether the order of the rows may have changed.

@@ -1,7 +1,7 @@
 //! The read rates of a scan or a startup: of each partition in progress, and of the host over time.
 
-use super::row::LogId;
-use super::{ByteReading, JobSummary, Logs, Rates};
+use super::row::{LogId, PartitionRow};
+use super::{ByteReading, JobSummary, Rates};
 use crate::dashboard::state::work::{RunningWork, WorkKind, per_second};
 use crate::engine::LogState;
 use crate::observe::StartupReport;
@@ -79,76 +79,75 @@ impl Rates {
             self.interval_ms = self.span_ms / i64::try_from(self.trend.len()).unwrap_or(i64::MAX);
         }
     }
-}
 
-fn mean(values: &[u64]) -> u64 {
-    let sum = values.iter().copied().fold(0, u64::saturating_add);
-    sum.checked_div(values.len() as u64).unwrap_or(0)
-}
-
-impl Logs {
     /// Takes the newest counters of a scan or a job.
-    pub(crate) fn measure(&mut self, work: &RunningWork) {
+    pub(super) fn measure(&mut self, work: &RunningWork, rows: &[PartitionRow]) {
         match &work.kind {
-            WorkKind::Preflight => {}
             WorkKind::Apply { job, .. } => {
-                let known = self.rates.job.take().filter(|known| known.id == *job);
-                let quarantined = known.map_or_else(|| self.to_quarantine(), |known| known.quarantined);
-                self.rates.job = Some(JobSummary {
+                let known = self.job.take().filter(|known| known.id == *job);
+                let quarantined = known.map_or_else(|| to_quarantine(rows), |known| known.quarantined);
+                self.job = Some(JobSummary {
                     id: job.clone(),
                     elapsed_ms: work.at.0.saturating_sub(work.started.0),
                     quarantined,
                 });
             }
             WorkKind::Scan | WorkKind::Verify => {
-                if self.rates.scan_started != Some(work.started) {
-                    self.rates.restart();
-                    self.rates.scan_started = Some(work.started);
+                if self.scan_started != Some(work.started) {
+                    self.restart();
+                    self.scan_started = Some(work.started);
                 }
-                self.rates.sample(ByteReading { at: work.at, bytes: work.progress.bytes().0 }, None);
-                self.measure_partitions(work.at);
+                self.sample(ByteReading { at: work.at, bytes: work.progress.bytes().0 }, None);
+                self.measure_partitions(work.at, rows);
             }
         }
     }
 
-    pub(crate) fn measure_startup(&mut self, report: &StartupReport) {
+    /// Takes the newest report of Kafka's startup.
+    pub(super) fn measure_startup(&mut self, report: &StartupReport, rows: &[PartitionRow]) {
         let at = report.at;
         // The end time is known only if an earlier report saw the startup in progress.
-        if report.end.is_some() && self.rates.last.is_some() {
-            self.rates.startup_ms = report.began.map(|began| at.0.saturating_sub(began.0));
+        if report.end.is_some() && self.last.is_some() {
+            self.startup_ms = report.began.map(|began| at.0.saturating_sub(began.0));
         }
         if report.end.is_none() {
             let bytes = report.progress.map_or(0, |progress| progress.bytes_done);
             let rate = report.progress.and_then(|progress| progress.bytes_per_s);
             let reading = ByteReading { at, bytes };
-            self.rates.last.get_or_insert(reading);
+            self.last.get_or_insert(reading);
             if report.phase == StartupPhase::Loading && rate.is_some() {
-                self.rates.sample(reading, rate);
+                self.sample(reading, rate);
             }
         }
-        self.measure_partitions(at);
+        self.measure_partitions(at, rows);
     }
 
-    fn to_quarantine(&self) -> Vec<(String, u64)> {
-        let moved = self.rows().filter_map(|row| match &row.verdict {
-            Some(Verdict::Ask(ask)) if ask.accepted && ask.decided == OnLoss::SetAside => {
-                Some((row.dir_name.clone(), ask.lost_bytes))
-            }
-            _ => None,
-        });
-        moved.collect()
-    }
-
-    fn measure_partitions(&mut self, at: Timestamp) {
-        let before = std::mem::take(&mut self.rates.partitions);
-        for row in &self.rows {
+    fn measure_partitions(&mut self, at: Timestamp, rows: &[PartitionRow]) {
+        let before = std::mem::take(&mut self.partitions);
+        for row in rows {
             if row.state == Some(LogState::Scanning) {
                 let now = ByteReading { at, bytes: row.bytes_read };
                 let first = before.get(&row.id).map_or(now, |[first, _]| *first);
-                self.rates.partitions.insert(row.id, [first, now]);
+                self.partitions.insert(row.id, [first, now]);
             }
         }
     }
+}
+
+/// Returns the name and the size of each partition that the accepted decisions move to the quarantine.
+fn to_quarantine(rows: &[PartitionRow]) -> Vec<(String, u64)> {
+    let moved = rows.iter().filter(|row| row.is_listed).filter_map(|row| match &row.verdict {
+        Some(Verdict::Ask(ask)) if ask.accepted && ask.decided == OnLoss::SetAside => {
+            Some((row.dir_name.clone(), ask.lost_bytes))
+        }
+        _ => None,
+    });
+    moved.collect()
+}
+
+fn mean(values: &[u64]) -> u64 {
+    let sum = values.iter().copied().fold(0, u64::saturating_add);
+    sum.checked_div(values.len() as u64).unwrap_or(0)
 }
 
 #[cfg(test)]

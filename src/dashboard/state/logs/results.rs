@@ -1,4 +1,4 @@
-//! Decides which rows a scan, a plan or a job may change. A *row* is the dashboard's state of one partition dir.
+//! Decides which rows a scan, a plan, a job or Kafka's startup may change. A *row* is the state of one partition dir.
 //!
 //! The rows describe the host as it is on disk, so a plan that is not applied shows none of its own changes. A scan of
 //! some partitions changes only their rows, and each row keeps its old result until the new one is complete.
@@ -6,10 +6,11 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::row::{LogId, PartitionRow};
+use super::row::{DirRow, LogId, PartitionRow, StartupRow};
 use super::{Logs, PendingRow, Results, VerifyScope};
 use crate::engine::{JobEvent, LogState};
 use crate::log::{Finding, Severity};
+use crate::observe::StartupReport;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
@@ -264,6 +265,36 @@ impl Logs {
             let new = planned.findings.iter().filter(|finding| !is_reported(&dir.findings, finding));
             let new: Vec<Finding> = new.cloned().collect();
             dir.findings.splice(..0, new);
+        }
+    }
+
+    /// Resets the progress of all partitions, because the broker loads them now.
+    pub(crate) fn on_startup_begun(&mut self) {
+        self.on_scan_started();
+        self.rates.restart();
+        for row in &mut self.rows {
+            row.startup = Some(StartupRow { bytes: row.startup_reads, ..StartupRow::default() });
+        }
+    }
+
+    /// Ends the loading phase. Kafka does not report every partition that it loads, so the rest are done too.
+    pub(crate) fn on_logs_loaded(&mut self, report: &StartupReport) -> bool {
+        let is_offline = |row: &DirRow| report.dirs.iter().any(|dir| dir.offline && row.is_reported_as(&dir.path));
+        let offline: Vec<bool> = self.dirs.iter().map(is_offline).collect();
+        let mut has_changed = false;
+        for row in self.rows.iter_mut().filter(|row| row.startup.is_some()) {
+            let state = (offline.get(row.dir) != Some(&true)).then_some(LogState::Done);
+            has_changed |= std::mem::replace(&mut row.state, state) != state;
+        }
+        has_changed
+    }
+
+    /// Forgets the progress of a startup that failed, and keeps its losses.
+    pub(crate) fn on_startup_aborted(&mut self) {
+        for row in &mut self.rows {
+            row.state = None;
+            (row.segments_read, row.bytes_read) = (0, 0);
+            row.startup.take_if(|startup| startup.worst.is_none());
         }
     }
 }

@@ -82,6 +82,14 @@ pub struct DirRow {
     pub findings: Vec<Finding>,
 }
 
+impl DirRow {
+    /// Checks whether `path`, as the broker sees it, is this log dir. A container's log dir appears under `/proc`.
+    pub(crate) fn is_reported_as(&self, path: &str) -> bool {
+        self.path.as_os_str() == path
+            || (self.path.starts_with("/proc") && self.path.ends_with(path.trim_start_matches('/')))
+    }
+}
+
 /// The state of one partition dir in the dashboard.
 #[derive(Debug, Clone, PartialEq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]

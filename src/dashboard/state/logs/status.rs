@@ -1,15 +1,11 @@
-//! Derives the status of a partition's row, such as "Needs decision" or "To trim", and the records that it loses. The
-//! verdict's *loss account* lists the records that Kafka's startup would delete, and whether a leader has a copy.
+//! Derives the status of a partition's row, such as "Needs decision" or "To trim", and the records that it loses.
 
 use std::cmp::Reverse;
 
-use super::Logs;
-use super::row::StartupDamage;
-use super::row::{LogId, PartitionRow};
+use super::row::{PartitionRow, StartupDamage};
 use crate::dashboard::kit::is_minor;
 use crate::engine::LogState;
 use crate::log::{Finding, Severity};
-use crate::plan::loss::{Count, LossCause};
 use crate::plan::{OnLoss, Verdict};
 
 /// The state of a partition, most urgent first.
@@ -50,43 +46,6 @@ pub(crate) struct RowLoss {
     /// The records; `None` if they could not be counted.
     pub(crate) records: Option<u64>,
     pub(crate) bytes: u64,
-}
-
-impl Logs {
-    /// Returns the loss to show for `row`. An undecided partition takes its numbers from the loss account, so that the
-    /// row agrees with the verdict. The records are unknown until the account has counted them.
-    pub(crate) fn loss_of(&self, row: &PartitionRow) -> RowLoss {
-        let own = row.loss();
-        let is_open = matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed);
-        if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
-            return own;
-        }
-        let entries = self.report().map_or_default(|report| report.loss.entries.as_slice());
-        let key = (LossCause::StartupRecovery, &row.dir_name);
-        let rest = entries.iter().skip(entries.partition_point(|entry| (entry.cause, &entry.partition) < key));
-        let cuts = rest.take_while(|entry| (entry.cause, &entry.partition) == key);
-        match Count::total(cuts.clone()).number() {
-            records @ (None | Some(1..)) if is_open => RowLoss { records, bytes: cuts.map(|entry| entry.bytes).sum() },
-            _ if !self.has_check() || is_open && !self.awaits_verdict() => own,
-            // The row counts only valid records, so its number would differ from the account's.
-            _ => {
-                let cuts = row.findings.iter().filter(|finding| finding.is_cut());
-                RowLoss { records: None, bytes: own.bytes.max(cuts.map(|finding| finding.lost_bytes).sum()) }
-            }
-        }
-    }
-
-    /// Returns what Kafka would cut from `rows`, or the records without a proved copy if the verdict counts any.
-    pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<RowLoss> {
-        let losses = rows.iter().filter_map(|id| Some(self.loss_of(self.row(*id)?)));
-        let sum = losses.reduce(|sum, loss| RowLoss {
-            records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
-            bytes: sum.bytes.saturating_add(loss.bytes),
-        })?;
-        let cuts = self.report().into_iter().flat_map(|report| report.loss.of_cause(LossCause::StartupRecovery));
-        let lost = Count::total(cuts.filter(|entry| entry.is_data_loss())).number();
-        Some(RowLoss { records: lost.filter(|records| *records > 0).or(sum.records), ..sum })
-    }
 }
 
 impl PartitionRow {

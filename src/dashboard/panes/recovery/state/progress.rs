@@ -11,7 +11,6 @@ use crate::observe::{DirReport, RecoveryProgress};
 /// What is working through the partitions now.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Activity<'a> {
-    Preflight(&'a RunningWork),
     Scan(&'a RunningWork),
     Apply(&'a RunningWork),
     Startup(&'a WatchedStartup),
@@ -76,7 +75,6 @@ impl Meter {
 impl<'a> Activity<'a> {
     pub(crate) fn of(world: &'a World) -> Option<Self> {
         let work = world.running().map(|work| match work.kind {
-            WorkKind::Preflight => Self::Preflight(work),
             WorkKind::Scan | WorkKind::Verify => Self::Scan(work),
             WorkKind::Apply { .. } => Self::Apply(work),
         });
@@ -90,7 +88,7 @@ impl<'a> Activity<'a> {
                 let (done, total) = startup.report.logs();
                 Meter::of_startup(startup.report.progress, Fraction::of(done, Some(total)))
             }
-            Self::Preflight(work) | Self::Scan(work) | Self::Apply(work) => {
+            Self::Scan(work) | Self::Apply(work) => {
                 let (done, total) = work.progress.logs();
                 let (read, to_read) = work.progress.bytes();
                 let is_scan = matches!(self, Self::Scan(_));
@@ -118,7 +116,6 @@ impl<'a> Activity<'a> {
                 let items = Fraction::of(dir.logs_done, dir.logs_total);
                 Some(Meter::of_startup(progress, items))
             }
-            Self::Preflight(_) => None,
             Self::Scan(work) | Self::Apply(work) => {
                 let mut dirs = work.progress.dirs.iter().enumerate();
                 let (index, dir) = dirs.find(|(_, dir)| dir.log_dir == row.path)?;

@@ -89,7 +89,6 @@ fn started_in(world: &World) -> String {
 
 fn activity_headline(activity: Activity<'_>) -> String {
     let verb = match activity {
-        Activity::Preflight(_) => "checking",
         Activity::Scan(work) | Activity::Apply(work) if work.stopping => return "stopping".into(),
         Activity::Scan(work) if work.kind == WorkKind::Verify => "verifying",
         Activity::Scan(_) => "scanning",
@@ -197,7 +196,7 @@ pub(crate) fn status(world: &World, digest: &Digest, now: Timestamp) -> Vec<Labe
         (Some(Activity::Scan(_)), _) if world.may_be_running() => {
             notes.push(LabelledNote::plain("Scanning at a limited rate, because the broker may be running."));
         }
-        (Some(Activity::Preflight(_) | Activity::Scan(_)), _) => {}
+        (Some(Activity::Scan(_)), _) => {}
         (Some(Activity::Apply(work)), _) => notes.push(LabelledNote::plain(applying(work))),
         (_, Some(startup)) => notes.extend(startup_notes(world, startup, digest)),
         (_, None) => {

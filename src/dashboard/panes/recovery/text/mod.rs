@@ -8,7 +8,6 @@ use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::{PartitionRow, StartupDamage};
 use crate::dashboard::state::logs::status::{RowLoss, RowStatus};
 use crate::dashboard::state::startup::WatchedStartup;
-use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, Severity};
 use crate::present::recovery::{finding, finding_label};
@@ -101,7 +100,7 @@ pub(crate) fn loss_label(loss: RowLoss) -> Option<String> {
 pub(crate) fn current_startup(world: &World) -> Option<&WatchedStartup> {
     let startup = world.startup.as_ref()?;
     let work = world.work.as_ref();
-    let is_replaced = work.is_some_and(|work| work.kind != WorkKind::Preflight && work.started > startup.seen);
+    let is_replaced = work.is_some_and(|work| work.started > startup.seen);
     (startup.goes_on() || !is_replaced).then_some(startup)
 }
 

@@ -81,9 +81,8 @@ impl Head {
         if digest.total.partitions == digest.total.count(RowStatus::NotScanned) || !take(counts.len()) {
             counts.clear();
         }
-        let is_preflight = matches!(Activity::of(world), Some(Activity::Preflight(_)));
         let has_share = dirs <= usize::from(height / 2).max(2);
-        if bars > 0 && !is_preflight && has_share && take(dirs - 1) {
+        if bars > 0 && has_share && take(dirs - 1) {
             bars = dirs;
         }
         let mut paragraphs = Vec::new();
@@ -183,7 +182,7 @@ fn throughput(state: &State, theme: &Theme, available: u16, trend: Trend) -> Opt
 pub(super) fn has_trend(world: &World) -> bool {
     let is_reading = Activity::of(world).is_some_and(|activity| match activity {
         Activity::Startup(startup) => startup.report.phase == StartupPhase::Loading,
-        Activity::Preflight(_) | Activity::Scan(_) | Activity::Apply(_) => true,
+        Activity::Scan(_) | Activity::Apply(_) => true,
     });
     is_reading && world.logs.rates.has_trend()
 }
@@ -224,7 +223,7 @@ pub(super) fn render_bars(world: &World, digest: &Digest, theme: &Theme, area: R
     let dirs = &world.logs.dirs;
     let activity = Activity::of(world)
         .filter(|activity| !matches!(activity, Activity::Startup(startup) if !startup.has_logs_to_load()));
-    let is_merged = dirs.len() > usize::from(area.height) || matches!(activity, Some(Activity::Preflight(_)));
+    let is_merged = dirs.len() > usize::from(area.height);
     let is_startup = matches!(activity, Some(Activity::Startup(_)));
     let row = |index: usize| {
         let dir = if !is_merged || dirs.len() == 1 { dirs.get(index) } else { None };

@@ -199,7 +199,7 @@ impl<'a> LogDirsPage<'a> {
         let imbalance = row.imbalance.map(|percent| format!("{percent:+}%"));
         let [usage, size, free, used, other, full_in] = self.volume_cells(row, volume);
         Some(vec![
-            plain(volumes::text::label(world, &row.facts.dir)),
+            plain(world.logs.dir_label(&row.facts.dir)),
             Cell::text(condition, theme.urgency(urgency)),
             usage,
             size,
@@ -220,7 +220,7 @@ impl<'a> LogDirsPage<'a> {
         if !self.state.view.volumes.filter.is_active()
             && let Some(first) = &row.shares_with
         {
-            let text = format!("same volume as {}", volumes::text::label(world, first));
+            let text = format!("same volume as {}", world.logs.dir_label(first));
             let mut cells = [(); 6].map(|()| plain(String::new()));
             cells[0] = Cell::drawn(move |width| vec![Span::raw(cut(&text, width))]);
             return cells;
@@ -340,7 +340,7 @@ impl<'a> LogDirsPage<'a> {
 /// Draws the drill-down: what fills a log dir, a kind, a topic or a partition.
 fn render_contents(table: &mut DataTable, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let view = &state.view.volumes;
-    let dir = view.open.iter().map(|dir| volumes::text::label(state.shown(), dir));
+    let dir = view.open.iter().map(|dir| state.shown().logs.dir_label(dir));
     let filter = view.filter.is_active().then(|| format!("/{}", view.filter.text()));
     let names = dir.chain(view.path.iter().map(UsageKey::name)).chain(filter);
     let top = names.fold(frame(state, theme), |frame, name| frame.inside(&name));
