@@ -6,6 +6,7 @@
 
 use ratatui::text::Span;
 
+use crate::check::report::Stage;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -83,7 +84,8 @@ pub(crate) fn on_advised(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Opens the route, the choice of repairs or the plan of the advised step. Returns `false` if it can open none.
+/// Opens the route, the choice of repairs or the plan of the advised step. Returns `false` if it can open none, and
+/// a plain recovery is worth planning instead.
 fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -> bool {
     let Some(advice) = state.world.logs.advice().cloned() else {
         return false;
@@ -92,6 +94,9 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -
         _ if form.follows == Follows::Route && route::open::is_worth_showing(state) => {
             route::open::open(state, form.first.clone(), effects);
         }
+        None if needs_space_first(state) => {
+            explain(state, "Cannot recover now", advice.step.text().into_iter().collect());
+        }
         None => return false,
         Some(_) if advice.is_recovery && !advice.repairs.is_empty() => {
             recover::update::choose_advised(state, form.clone(), &advice, effects);
@@ -99,6 +104,14 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -
         Some(step) => open_step(state, step, Resume::NextStep, effects),
     }
     true
+}
+
+/// Checks whether the finished check has found a stopped broker without the space for a recovery.
+fn needs_space_first(state: &State) -> bool {
+    let Some(report) = state.world.logs.report() else {
+        return false;
+    };
+    state.world.is_broker_down() && report.stage == Stage::Complete && report.lack_of_space().is_some()
 }
 
 /// If the plan on screen was refused, opens the step that removes the cause. Returns `false` if there is none, or if

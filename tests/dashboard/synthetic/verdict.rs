@@ -16,7 +16,9 @@ use crate::client::PartitionMetadata;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::screen::root::Charset;
+use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::KilledJob;
 use crate::dashboard::state::{ScreenSource, Setup};
@@ -554,4 +556,23 @@ fn a_loss_that_a_plan_skipped_stays_in_its_row_during_the_next_check() {
     let problems = session.state.world.logs.row_problems(&[]);
     let loss = problems.iter().find(|problem| problem.finding.code == FindingCode::CrcMismatch);
     assert_eq!(loss.unwrap().partition.as_deref(), Some("payments-1"));
+}
+
+#[test]
+fn a_full_volume_without_a_cleanup_shows_its_step_and_plans_no_recovery() {
+    let full = Problem::new(FindingCode::NoSpace, StartupEffect::FailsLater, "The volume is full.");
+    let full = full.severity(Severity::Fatal).next("Enlarge the volume.");
+    for (during_check, after_check) in [("R", ""), ("", "R")] {
+        let mut session = listed();
+        begin_check(&mut session, vec![full.clone()]);
+        session.type_keys(during_check);
+        end_check(&mut session, plan_of_nothing());
+        session.type_keys(after_check);
+        assert_eq!(session.state.view.pending, Pending::Nothing, "{during_check:?}");
+        let shown = &session.state.view.overlays[..];
+        assert!(
+            matches!(shown, [Overlay::Lines { lines, .. }] if lines.concat().contains("Enlarge the volume.")),
+            "{shown:?}"
+        );
+    }
 }
